@@ -32,10 +32,9 @@ function statusOf(summary: Summary): { label: string; tone: Tone } {
   return summary.running > 0 ? { label: "deployed", tone: "good" } : { label: "stopped", tone: "off" };
 }
 
-function leadOf({ vms, memoryMib, cloneOf, expires }: Summary): string {
-  return [count(vms, "VM"), mib(memoryMib), cloneOf && `clone of ${cloneOf}`, expires && `expires ${time(expires)}`]
-    .filter(Boolean)
-    .join(" · ");
+function leadOf({ vms, memoryMib, cloneOf, expires, copyOf, confined }: Summary): string {
+  const origin = confined ? `confined copy of ${copyOf}` : cloneOf && `clone of ${cloneOf}`;
+  return [count(vms, "VM"), mib(memoryMib), origin, expires && `expires ${time(expires)}`].filter(Boolean).join(" · ");
 }
 
 function example(): string {

@@ -30,7 +30,7 @@ record CallerCluster(Subrequests requests, Job job) implements Preparation.Clust
     @Override
     public boolean isClone(String deployment) {
         return Stream.of(send(Deployments.LIST, null, Map.of()))
-                .anyMatch(one -> one.name().equals(deployment) && one.cloneOf() != null);
+                .anyMatch(one -> one.name().equals(deployment) && (one.cloneOf() != null || one.copyOf() != null));
     }
 
     @Override

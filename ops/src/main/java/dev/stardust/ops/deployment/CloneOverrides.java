@@ -5,15 +5,19 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.api.Caller;
 import dev.stardust.ops.input.SpecParser;
+import dev.stardust.ops.resource.Deployments.Plan;
+import dev.stardust.vm.catalog.CloneEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.spec.CloneSettings;
+import dev.stardust.vm.spec.CloneSettings.Restored;
 import dev.stardust.vm.spec.DeployOverrides;
 import dev.stardust.vm.spec.DeploymentSpec;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
@@ -22,8 +26,8 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** Turns the options of a deploy into those of a clone. A clone keeps its ports, and gets free ones for the ports that are new in its file. */
-final class CloneOverrides {
+/** Turns the options of a deploy into those of a clone or a restored copy. A confined copy keeps its ports, and gets free ones for the ports that are new in its file. */
+public final class CloneOverrides {
     /** Below the kernel's ephemeral ports. */
     private static final int FIRST_PORT = 20_000;
 
@@ -31,24 +35,78 @@ final class CloneOverrides {
 
     private CloneOverrides() {}
 
-    /** Returns the revision unchanged unless it is deployed to a clone. */
-    static Revision forDeploy(Picture picture, Revision given, String text, Caller caller) {
-        if (picture.all(Kind.CLONES).isEmpty()) {
+    /**
+     * Returns the revision unchanged unless it is deployed to a copy.
+     *
+     * @param unconfined whether the request lifts the confinement of a restored copy
+     */
+    static Revision forDeploy(Picture picture, Revision given, String text, boolean unconfined, Caller caller) {
+        if (picture.all(Kind.CLONES).isEmpty() && !unconfined) {
             return given;
         }
-        String name = SpecParser.parse(given.file(), text, given.counts(), given.overridesOrNone())
-                .name();
-        return picture.find(Kind.CLONES, name)
-                .map(entry -> Revision.all(picture, name).lastEntry().getValue().overridesOrNone())
-                .map(last -> given.overriding(completed(
-                        picture,
-                        given,
-                        text,
-                        name,
-                        last.cloned(),
-                        given.overridesOrNone().ports(),
-                        caller)))
-                .orElse(given);
+        DeployOverrides asked = given.overridesOrNone();
+        String name =
+                SpecParser.parse(given.file(), text, given.counts(), asked).name();
+        CloneSettings had = CloneEntry.settingsOf(picture, name).orElse(null);
+        if (unconfined && (had == null || had.restored() == null)) {
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    "cannot deploy " + name
+                            + " with --unconfined: it was not restored with 'cluster restore --as'. Omit the option, or name the restored copy with --name");
+        }
+        if (had == null) {
+            return given;
+        }
+        return given.overriding(
+                unconfined || !had.confines()
+                        ? new DeployOverrides(name, asked.ports(), asked.network(), had.unconfined())
+                        : completed(picture, given, text, name, had, asked.ports(), caller));
+    }
+
+    /**
+     * Returns the options of a deployment that is restored under another name. A repeated restore keeps those of the first.
+     *
+     * @param file the last revision of the original
+     * @param readable whether the revision has a valid file
+     */
+    public static DeployOverrides ofRestored(
+            Picture picture, Revision file, boolean readable, String original, String name, Caller caller) {
+        CloneSettings settings = CloneEntry.settingsOf(picture, name)
+                .filter(had -> had.restored() == Restored.CONFINED)
+                .orElseGet(() ->
+                        new CloneSettings(originals(file, original), false, Map.of(), Set.of(), Restored.CONFINED));
+        return readable
+                ? completed(picture, file, file.text(), name, settings, Map.of(), caller)
+                : new DeployOverrides(name, null, file.overridesOrNone().network(), settings);
+    }
+
+    /** Returns the deployments from which a copy of {@code original} descends. */
+    static List<String> originals(Revision file, String original) {
+        return Stream.concat(
+                        Stream.ofNullable(file.overridesOrNone().cloned()).flatMap(had -> had.originals().stream()),
+                        Stream.of(original))
+                .distinct()
+                .toList();
+    }
+
+    /** Describes the confinement of a restored copy, and how to lift it. */
+    public static String confinementOf(String name) {
+        return name
+                + " is a confined copy: it has its own networks, cannot reach the outside, publishes ports only on loopback unless --port maps them, has no NAT or bridged interfaces, and runs no scheduled jobs."
+                + " To lift that, deploy its file with '--name " + name + " --unconfined'";
+    }
+
+    /** Adds {@link #confinementOf} to the result of a deploy that has left a restored copy confined. */
+    public static Plan withConfinement(Plan plan, Revision deployed) {
+        CloneSettings settings = deployed.overridesOrNone().cloned();
+        if (settings == null || settings.restored() != Restored.CONFINED) {
+            return plan;
+        }
+        List<String> news = Stream.concat(
+                        Stream.ofNullable(plan.news()).flatMap(List::stream),
+                        Stream.of(confinementOf(plan.deployment())))
+                .toList();
+        return new Plan(plan.deployment(), plan.changes(), plan.done(), plan.total(), plan.vms(), plan.id(), news);
     }
 
     /** @param chosen the user's host port for some ports of the file */
@@ -86,7 +144,7 @@ final class CloneOverrides {
         Set<Integer> exposed = new TreeSet<>(had.exposed());
         exposed.addAll(chosen.keySet());
         return new DeployOverrides(
-                name, null, network, new CloneSettings(had.originals(), had.egress(), ports, exposed));
+                name, null, network, new CloneSettings(had.originals(), had.egress(), ports, exposed, had.restored()));
     }
 
     /** The search starts at a port that depends on the name, so that concurrent clones differ, and a plan shows what its deploy does. */

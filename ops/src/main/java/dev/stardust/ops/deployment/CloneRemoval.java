@@ -8,6 +8,7 @@ import dev.stardust.vm.catalog.CloneEntry;
 import dev.stardust.vm.catalog.DeploymentSnapshot;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.NetworkMember;
+import dev.stardust.vm.spec.CloneSettings;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -21,7 +22,11 @@ public record CloneRemoval(
         return catalog.get().current().thenCompose(picture -> {
             CloneEntry entry = picture.all(Kind.CLONES).get(deployment);
             CompletionStage<?> done = CompletableFuture.completedStage(null);
-            if (entry == null) {
+            // A restored copy may hold the only data that is left, so it is removed like any other deployment.
+            if (entry == null
+                    || CloneEntry.settingsOf(picture, deployment)
+                            .map(CloneSettings::restored)
+                            .isPresent()) {
                 return done.thenAccept(nothing -> {});
             }
             for (String volume : entry.volumes()) {

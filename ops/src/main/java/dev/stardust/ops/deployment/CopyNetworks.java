@@ -13,6 +13,7 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.network.ClusterInterface;
 import dev.stardust.vm.spec.VmSpec;
+import java.util.Collections;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
@@ -41,7 +42,34 @@ public final class CopyNetworks {
             vm.setAll(given.deepCopy());
         }
         complete(picture, vm, source.spec());
-        return source.networksOfCopy(SpecParser.parseOne(vm).vms().get(0));
+        List<ResolvedSpec.Nic> nics =
+                source.networksOfCopy(SpecParser.parseOne(vm).vms().get(0));
+        requireOwnName(picture, name, nics);
+        return nics;
+    }
+
+    /** Refuses a copy whose own name already leads clients to another VM, unless the request has that name as an alias. */
+    static void requireOwnName(Picture picture, String name, List<ResolvedSpec.Nic> nics) {
+        ClusterInterface own = nics.isEmpty() ? null : nics.get(0).cluster();
+        if (own == null) {
+            return;
+        }
+        for (NetworkMember other : NetworkMember.all(picture)) {
+            if (other.vm().equals(name)
+                    || Collections.disjoint(own.networks(), other.settings().networks())) {
+                continue;
+            }
+            for (String taken : other.settings().namesOf(other.vm())) {
+                if (own.namesOf(name).contains(taken) && !own.names().contains(taken)) {
+                    throw new ClusterException(
+                            ErrorCode.CONFLICT,
+                            "cannot name the copy " + name + ": it would take requests from VM " + other.vm()
+                                    + ", which has the name " + taken
+                                    + " in the same network. Choose another name with --name, or share the requests with --network-alias "
+                                    + taken);
+                }
+            }
+        }
     }
 
     /** Adds the interfaces and their settings that the request omits. */

@@ -50,7 +50,8 @@ record DeployRequest(
         counts.keySet().removeAll(merged.taken());
         DeployOverrides overrides = last != null
                         && given.overridesOrNone().ports().isEmpty()
-                        && given.overridesOrNone().cloned() == null
+                        && (given.overridesOrNone().cloned() == null
+                                || !given.overridesOrNone().cloned().confines())
                 ? last.overrides()
                 : given.overrides();
         Revision next = Revision.of(

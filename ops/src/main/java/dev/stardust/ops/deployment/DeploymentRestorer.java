@@ -29,8 +29,6 @@ import dev.stardust.vm.spec.DeployOverrides;
 import dev.stardust.vm.spec.DeploymentSpec;
 import dev.stardust.vm.spec.Keeping;
 import dev.stardust.vm.spec.VolumeMount;
-import java.time.Instant;
-import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -148,17 +146,12 @@ public record DeploymentRestorer(
                             deployment,
                             request,
                             job.caller());
-                    String expires = request.ttlS() == null
-                            ? null
-                            : Instant.now()
-                                    .plusSeconds(request.ttlS())
-                                    .truncatedTo(ChronoUnit.SECONDS)
-                                    .toString();
+                    CloneEntry entry = new CloneEntry(snapshot, null, null, request.idleS(), Set.of(), Set.of());
                     return wanted(
                             snapshot,
                             file,
                             memory,
-                            new CloneEntry(snapshot, expires, request.idleS(), Set.of(), Set.of()),
+                            request.ttlS() == null ? entry : entry.expiringIn(request.ttlS()),
                             job.caller());
                 }))
                 .thenCompose(wanted -> submit(wanted, news, job)));
@@ -208,17 +201,17 @@ public record DeploymentRestorer(
 
     private static Revision cloned(
             Picture picture, Revision file, String original, DeploymentSnapshots.Clone request, Caller caller) {
-        CloneSettings earlier = file.overridesOrNone().cloned();
-        List<String> originals = Stream.concat(
-                        Stream.ofNullable(earlier).flatMap(had -> had.originals().stream()), Stream.of(original))
-                .distinct()
-                .toList();
         return file.overriding(CloneOverrides.completed(
                 picture,
                 file,
                 file.text(),
                 request.name(),
-                new CloneSettings(originals, Boolean.TRUE.equals(request.egress()), Map.of(), Set.of()),
+                new CloneSettings(
+                        CloneOverrides.originals(file, original),
+                        Boolean.TRUE.equals(request.egress()),
+                        Map.of(),
+                        Set.of(),
+                        null),
                 DeployOverrides.parse(null, Objects.requireNonNullElse(request.ports(), List.of()))
                         .ports(),
                 caller));

@@ -54,9 +54,9 @@ public record DeploymentService(
                 .thenApply(wanted -> new Valid(spec.vms().size()));
     }
 
-    /** Returns the revision with the options that its deployment needs if that is a clone. */
-    public Revision completed(Revision revision, String text, Caller caller) {
-        return CloneOverrides.forDeploy(catalog.get().now(), revision, text, caller);
+    /** Returns the revision with the options that its deployment needs if that is a clone or a restored copy. */
+    public Revision completed(Revision revision, String text, boolean unconfined, Caller caller) {
+        return CloneOverrides.forDeploy(catalog.get().now(), revision, text, unconfined, caller);
     }
 
     /** With {@code keeps}, the plan is stored for {@link #apply}. */

@@ -16,10 +16,12 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Quota;
 import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.catalog.RolloutEntry;
+import dev.stardust.vm.spec.CloneSettings;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.NavigableMap;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Predicate;
@@ -46,6 +48,9 @@ public record DeploymentViews(Supplier<Catalog> catalog, VmService vms) {
         Predicate<String> isWanted = wanted(picture, name, its);
         List<Vm> wanted = its.stream().filter(vm -> isWanted.test(vm.name())).toList();
         NavigableMap<Integer, Revision> files = Revision.all(picture, name);
+        Optional<CloneSettings> copy =
+                CloneEntry.settingsOf(picture, name).filter(settings -> settings.restored() != null);
+        Optional<CloneEntry> clone = picture.find(Kind.CLONES, name).filter(entry -> copy.isEmpty());
         return new Summary(
                 name,
                 its.size(),
@@ -69,8 +74,12 @@ public record DeploymentViews(Supplier<Catalog> catalog, VmService vms) {
                                 ? null
                                 : status.rollout().state().label(),
                 (int) wanted.stream().filter(DeploymentViews::isFailing).count(),
-                picture.find(Kind.CLONES, name).map(CloneEntry::snapshot).orElse(null),
-                picture.find(Kind.CLONES, name).map(CloneEntry::expires).orElse(null));
+                clone.map(CloneEntry::snapshot).orElse(null),
+                clone.map(CloneEntry::expires).orElse(null),
+                copy.map(settings ->
+                                settings.originals().get(settings.originals().size() - 1))
+                        .orElse(null),
+                copy.map(CloneSettings::confines).orElse(null));
     }
 
     private static boolean isFailing(Vm vm) {

@@ -143,6 +143,13 @@ public record VmStarter(
                     SnapshotEntry source = moment != null || base == null
                             ? moment
                             : wanted.picture().all(Kind.SNAPSHOTS).get(base);
+                    if (base != null) {
+                        wanted.vms()
+                                .forEach(entry -> CopyNetworks.requireOwnName(
+                                        wanted.picture(),
+                                        entry.spec().name(),
+                                        entry.spec().networks()));
+                    }
                     return new Resolved(
                             wanted.picture(),
                             wanted.vms().stream()

@@ -25,7 +25,8 @@ public final class Deployments {
                     Plan.class,
                     "Deploy a file. With ?prune=true, stop VMs that are no longer in it. With ?fresh-disk=VM,"
                             + " reset that VM's disks to its images. With ?name=NAME, deploy it under that name. With ?port=FILE_PORT=PORT, publish another host port. With ?dry-run=true, return the plan and change"
-                            + " nothing. With ?fresh-disk=*, reset the disks of all its VMs. With ?only=ENTRY, change only that entry. With ?healthy=true, wait until the VMs have stayed healthy.")
+                            + " nothing. With ?fresh-disk=*, reset the disks of all its VMs. With ?only=ENTRY, change only that entry. With ?healthy=true, wait until the VMs have stayed healthy."
+                            + " With ?unconfined=true, lift the confinement of a restored copy.")
             .withParameter("only", String[].class)
             .withFlag("healthy")
             .asJob()
@@ -108,6 +109,7 @@ public final class Deployments {
     private static <A> Operation<String, A> postFile(String path, Class<A> answer, String summary) {
         return Operation.post(path, String.class, answer, summary)
                 .withFlag("prune")
+                .withFlag("unconfined")
                 .withParameter("fresh-disk", String[].class)
                 .withParameter("name", String.class)
                 .withParameter("port", String[].class);
@@ -154,6 +156,8 @@ public final class Deployments {
      * @param failing the wanted VMs that are unhealthy, have crashed or are lost; missing from an older version
      * @param cloneOf the snapshot that it is a clone of; missing for any other deployment
      * @param expires when a clone is removed, ISO 8601
+     * @param copyOf the deployment whose backup was restored under this name; missing for any other deployment
+     * @param confined whether such a copy is still confined
      */
     public record Summary(
             String name,
@@ -166,7 +170,9 @@ public final class Deployments {
             @OneOf({"updating", "rolling back", "halted", "held", "restoring", "restore failed"}) String status,
             Integer failing,
             String cloneOf,
-            String expires) {
+            String expires,
+            String copyOf,
+            Boolean confined) {
         /** The summary of a deployment that is no clone. */
         public Summary(
                 String name,
@@ -178,7 +184,7 @@ public final class Deployments {
                 Integer upToDate,
                 String status,
                 Integer failing) {
-            this(name, vms, running, memoryMib, revision, wanted, upToDate, status, failing, null, null);
+            this(name, vms, running, memoryMib, revision, wanted, upToDate, status, failing, null, null, null, null);
         }
 
         /** A summary that does not count the failing VMs. */

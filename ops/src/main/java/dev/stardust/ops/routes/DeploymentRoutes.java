@@ -1,8 +1,11 @@
 package dev.stardust.ops.routes;
 
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.api.ApiServer;
 import dev.stardust.ops.api.Call;
 import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.deployment.CloneOverrides;
 import dev.stardust.ops.deployment.DeploymentChanges;
 import dev.stardust.ops.deployment.DeploymentService;
 import dev.stardust.ops.deployment.DeploymentTeardown;
@@ -63,11 +66,13 @@ record DeploymentRoutes(
     private CompletionStage<Deployments.Plan> deploy(Call<String> call) {
         Set<String> only = Set.copyOf(call.all("only"));
         String by = RequestAudit.caller(call);
+        Revision revision = revision(call);
         return waiting(
-                call,
-                only.isEmpty()
-                        ? deployments.deploy(call.body(), revision(call), null, Set.of(), by, call.job())
-                        : deployments.deployEntries(call.body(), revision(call), only, by, call.job()));
+                        call,
+                        only.isEmpty()
+                                ? deployments.deploy(call.body(), revision, null, Set.of(), by, call.job())
+                                : deployments.deployEntries(call.body(), revision, only, by, call.job()))
+                .thenApply(plan -> CloneOverrides.withConfinement(plan, revision));
     }
 
     private CompletionStage<Deployments.Plan> waiting(Call<?> call, CompletionStage<Deployments.Plan> deployed) {
@@ -75,6 +80,9 @@ record DeploymentRoutes(
     }
 
     private Revision revision(Call<String> file) {
+        if (file.is("unconfined") && !file.all("only").isEmpty()) {
+            throw new ClusterException(ErrorCode.USAGE, "--unconfined applies to the whole deployment: omit --only");
+        }
         String name = name(file);
         String last = name.substring(name.lastIndexOf('/') + 1);
         Revision given = Revision.of(
@@ -85,7 +93,7 @@ record DeploymentRoutes(
                         file.is("prune"),
                         new HashSet<>(file.all("fresh-disk")))
                 .overriding(overrides(file));
-        return deployments.completed(given, file.body(), file.caller());
+        return deployments.completed(given, file.body(), file.is("unconfined"), file.caller());
     }
 
     private static DeployOverrides overrides(Call<String> file) {

@@ -15,6 +15,7 @@ import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;
 import dev.stardust.vm.bundle.BundleException;
 import dev.stardust.vm.bundle.PackedVm;
+import dev.stardust.vm.catalog.AddressEntry;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.NetworkClaims;
@@ -72,6 +73,29 @@ class CopyNetworksTest {
                 new ClusterInterface(List.of("shop-n"), NONE, "shop-", List.of(), List.of("443")),
                 nics.get(0).cluster());
         assertEquals(snapshot(WEB).another("s", "copy").networks(), nics);
+    }
+
+    @Test
+    void aCopyCannotTakeANameOfItsOriginalByAccident() {
+        picture = Picture.EMPTY.with(List.of(
+                Kind.VMS.put("shop-web", VmEntry.builder().spec(WEB).build()),
+                Kind.PLACEMENTS.put("shop-web", new Placement("h", 1)),
+                Kind.ADDRESSES.put("shop-web", new AddressEntry("10.212.0.2", null))));
+
+        for (String name : List.of("web", "www", "shop-www")) {
+            String refusal = assertThrows(ClusterException.class, () -> copy(WEB, name, null))
+                    .getMessage();
+            assertTrue(refusal.contains("it would take requests from VM shop-web"), refusal);
+        }
+        assertEquals(
+                List.of("web"),
+                copy(WEB, "web", "{'aliases': ['web']}").get(0).cluster().names());
+        assertEquals(
+                List.of("test"),
+                copy(WEB, "web", "{'networks': [{'type': 'cluster', 'name': 'test'}]}")
+                        .get(0)
+                        .cluster()
+                        .networks());
     }
 
     @Test

@@ -203,7 +203,7 @@ public final class RestorePlan {
         if (wanted.file().overridesOrNone().cloned() != null) {
             CloneEntry cloned = Optional.ofNullable(wanted.cloned())
                     .or(() -> picture.find(Kind.CLONES, deployment))
-                    .orElseGet(() -> new CloneEntry(wanted.snapshot(), null, null, Set.of(), Set.of()));
+                    .orElseGet(() -> new CloneEntry(wanted.snapshot(), null, null, null, Set.of(), Set.of()));
             then.add(Kind.CLONES.put(deployment, cloned.creating(picture, wanted.vms())));
         } else {
             then.add(Kind.CLONES.delete(deployment));

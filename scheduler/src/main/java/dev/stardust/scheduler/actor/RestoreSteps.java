@@ -19,6 +19,7 @@ import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.actor.VolumeOrder;
 import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.CloneEntry;
 import dev.stardust.vm.catalog.HostState;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -83,7 +84,7 @@ record RestoreSteps(Catalog catalog, HostDesk hosts, Supplier<Picture> current) 
         if (vm.ruled().schedule() == null) {
             return StopCause.AS_IN_SNAPSHOT;
         }
-        return picture.find(Kind.CLONES, vm.deployment()).isPresent() ? StopCause.JOB_OF_CLONE : StopCause.SCHEDULED;
+        return CloneEntry.isConfined(picture, vm.deployment()) ? StopCause.JOB_OF_CLONE : StopCause.SCHEDULED;
     }
 
     private static void each(Stream<String> names, Function<String, CompletionStage<VmReply>> request) {

@@ -8,6 +8,7 @@ import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.CloneEntry;
 import dev.stardust.vm.catalog.GuardEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -50,8 +51,8 @@ public final class ScheduledJobs {
                             vm.ruled().schedule() != null && !vm.deployment().isEmpty())
                     .map(VmEntry::deployment)
                     .distinct()
-                    // A clone has the credentials of its original.
-                    .filter(deployment -> now.find(Kind.CLONES, deployment).isEmpty()
+                    // A copy has the credentials of its original.
+                    .filter(deployment -> !CloneEntry.isConfined(now, deployment)
                             && now.find(Kind.RESTORES, deployment).isEmpty())
                     .filter(deployment ->
                             !DueJobs.claim(now, deployment, clock.get()).then().isEmpty() && claiming.add(deployment))

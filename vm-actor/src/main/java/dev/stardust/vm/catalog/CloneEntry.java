@@ -1,24 +1,53 @@
 package dev.stardust.vm.catalog;
 
+import dev.stardust.vm.spec.CloneSettings;
 import dev.stardust.vm.spec.VolumeMount;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.Collections;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 
 /**
- * Marks a deployment as a clone, under the cluster state key {@code clones/NAME}. Internal: not part of the supported API.
+ * Marks a deployment as a clone or a restored copy, under the cluster state key {@code clones/NAME}. Its revisions have its
+ * {@link CloneSettings}.
  *
- * @param snapshot the name of the snapshot that it started from, which may have been removed
+ * @param snapshot the name of the snapshot that it started from, which may have been removed; for a restored copy, the original deployment
  * @param expires when it is removed, ISO 8601; null for never
+ * @param ttlS the time to live, which a restore from a backup starts again; null without one, or if 0.4 wrote the entry
  * @param idleS it sleeps after this many seconds without outside traffic; null for never
- * @param volumes the volumes that were created for it, and are removed with it
+ * @param volumes the volumes that were created for it, and are removed with a clone
  * @param networks the same for networks
  */
-public record CloneEntry(String snapshot, String expires, Integer idleS, Set<String> volumes, Set<String> networks) {
+public record CloneEntry(
+        String snapshot, String expires, Long ttlS, Integer idleS, Set<String> volumes, Set<String> networks) {
     public CloneEntry {
         volumes = Collections.unmodifiableSet(new TreeSet<>(volumes));
         networks = Collections.unmodifiableSet(new TreeSet<>(networks));
+    }
+
+    /** Returns the current settings of a clone or a restored copy. They are missing until a restore has written its revision. */
+    public static Optional<CloneSettings> settingsOf(Picture picture, String deployment) {
+        return picture.find(Kind.CLONES, deployment)
+                .map(entry -> Revision.all(picture, deployment).lastEntry())
+                .map(last -> last.getValue().overridesOrNone().cloned());
+    }
+
+    /** Returns whether a deployment is a clone, or a restored copy whose confinement has not been lifted. */
+    public static boolean isConfined(Picture picture, String deployment) {
+        return picture.find(Kind.CLONES, deployment).isPresent()
+                && settingsOf(picture, deployment).map(CloneSettings::confines).orElse(true);
+    }
+
+    /** Returns this entry with a time to live that starts now. */
+    public CloneEntry expiringIn(long seconds) {
+        String end = Instant.now()
+                .plusSeconds(seconds)
+                .truncatedTo(ChronoUnit.SECONDS)
+                .toString();
+        return new CloneEntry(snapshot, end, seconds, idleS, volumes, networks);
     }
 
     /** Returns this entry with the volumes and networks that a deploy of these VMs creates. */
@@ -35,6 +64,6 @@ public record CloneEntry(String snapshot, String expires, Integer idleS, Set<Str
                     .filter(name -> picture.find(Kind.NETWORKS, name).isEmpty())
                     .forEach(allNetworks::add);
         }
-        return new CloneEntry(snapshot, expires, idleS, allVolumes, allNetworks);
+        return new CloneEntry(snapshot, expires, ttlS, idleS, allVolumes, allNetworks);
     }
 }

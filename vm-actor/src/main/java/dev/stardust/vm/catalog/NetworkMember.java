@@ -9,7 +9,6 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
@@ -21,7 +20,9 @@ import java.util.Set;
  * @param fileServers the VMs that serve its shared volumes
  * @param fileServer whether it serves a shared volume
  * @param swap how its guest sees the addresses
- * @param cloned whether it belongs to a clone of a deployment
+ * @param cloned whether it is on a network of a clone or of a confined copy
+ * @param deployment its deployment; empty for a standalone VM
+ * @param inCopy whether that deployment is a clone or a confined copy
  */
 public record NetworkMember(
         String vm,
@@ -32,8 +33,11 @@ public record NetworkMember(
         List<String> fileServers,
         boolean fileServer,
         AddressSwap swap,
-        boolean cloned) {
+        boolean cloned,
+        String deployment,
+        boolean inCopy) {
     public NetworkMember {
+        deployment = deployment == null ? "" : deployment;
         swap = swap == null ? AddressSwap.NONE : swap;
         fileServers = fileServers == null ? List.of() : fileServers; // An older node's zone file omits it.
     }
@@ -47,7 +51,7 @@ public record NetworkMember(
             Service service,
             List<String> fileServers,
             boolean fileServer) {
-        this(vm, address, host, settings, service, fileServers, fileServer, null, false);
+        this(vm, address, host, settings, service, fileServers, fileServer, null, false, "", false);
     }
 
     /** Creates a member without shared volumes. */
@@ -80,6 +84,8 @@ public record NetworkMember(
         Placement place = picture.placements().get(vm);
         return addressOf(picture, vm).filter(address -> place != null).flatMap(address -> {
             ResolvedSpec spec = picture.vms().get(vm).spec();
+            String deployment = picture.vms().get(vm).deployment();
+            boolean inCopy = CloneEntry.isConfined(picture, deployment);
             return spec.clusterInterface()
                     .map(settings -> new NetworkMember(
                             vm,
@@ -93,16 +99,17 @@ public record NetworkMember(
                                     .toList(),
                             spec.extras().fileServer(),
                             AddressSwap.ofVm(picture, vm),
-                            isInClone(picture, vm, settings)));
+                            inCopy || isOnNetworkOfCopy(picture, settings),
+                            deployment,
+                            inCopy));
         });
     }
 
     /** A VM on a clone's network, such as one of {@code deployment run}, can have the same credentials. */
-    private static boolean isInClone(Picture picture, String vm, ClusterInterface settings) {
-        Map<String, CloneEntry> clones = picture.all(Kind.CLONES);
-        return clones.containsKey(picture.vms().get(vm).deployment())
-                || clones.values().stream()
-                        .anyMatch(entry -> !Collections.disjoint(entry.networks(), settings.networks()));
+    private static boolean isOnNetworkOfCopy(Picture picture, ClusterInterface settings) {
+        return picture.all(Kind.CLONES).entrySet().stream()
+                .anyMatch(copy -> !Collections.disjoint(copy.getValue().networks(), settings.networks())
+                        && CloneEntry.isConfined(picture, copy.getKey()));
     }
 
     /** A VM keeps its address even while a deploy has taken it off the cluster network. */

@@ -2,7 +2,9 @@ package dev.stardust.vm.network;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Set;
 import java.util.regex.Pattern;
 
 /**
@@ -86,6 +88,14 @@ public record ClusterInterface(
         return egress == null
                 ? List.of()
                 : egress.stream().map(EgressRule::parse).toList();
+    }
+
+    /** Returns all DNS names of the VM that has this interface. */
+    public Set<String> namesOf(String vm) {
+        Set<String> all = new LinkedHashSet<>(names);
+        all.add(vm);
+        all.add(shortName(vm));
+        return all;
     }
 
     /** Returns the name of a VM or a network without the {@link #prefix}. */

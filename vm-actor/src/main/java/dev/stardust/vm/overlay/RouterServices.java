@@ -77,12 +77,12 @@ final class RouterServices {
         }
     }
 
-    /** A name server of an earlier version lacks the second address. The next round replaces it. */
+    /** A name server of an earlier version resolves names by other rules. The next round replaces it. */
     private static boolean isOlder(ProcessHandle server) {
         try {
             return !Files.readString(
                             Path.of("/proc", Long.toString(server.pid()), "cmdline"), StandardCharsets.ISO_8859_1)
-                    .contains(NameServer.DOCKER_ADDRESS);
+                    .contains("\0" + Zone.VERSION + "\0");
         } catch (IOException exited) {
             return false;
         }
@@ -106,7 +106,8 @@ final class RouterServices {
                         names.namespace().name(),
                         text(subnet.gateway()),
                         System.getProperty("stardust.resolv.conf", "/etc/resolv.conf"),
-                        NameServer.DOCKER_ADDRESS)
+                        NameServer.DOCKER_ADDRESS,
+                        Zone.VERSION)
                 .redirectInput(new File("/dev/null"))
                 .redirectErrorStream(true)
                 .redirectOutput(Redirect.to(files.log().toFile()))

@@ -11,21 +11,41 @@ import java.util.TreeSet;
 import java.util.stream.Stream;
 
 /**
- * How a deployment file is changed for a clone, so that it cannot harm the original. All its names also get the clone's prefix.
- * Internal: not part of the supported API.
+ * How a deployment file is changed for a clone or a restored copy, so that it cannot harm the original. All its names also get the
+ * copy's prefix.
  *
  * @param originals the deployments that it descends from, whose VM names stay valid as aliases
  * @param egress whether its VMs may reach the outside as the file allows
  * @param ports the host port for each host port in the file
  * @param exposed the ports in the file that the user has mapped; the others listen only on loopback
+ * @param restored the state of a copy that was restored from a backup; null for a clone
  */
-public record CloneSettings(List<String> originals, boolean egress, Map<Integer, Integer> ports, Set<Integer> exposed) {
+public record CloneSettings(
+        List<String> originals, boolean egress, Map<Integer, Integer> ports, Set<Integer> exposed, Restored restored) {
+    /** The states of a deployment that was restored under another name. */
+    public enum Restored {
+        /** Like a clone, but it runs without the interfaces for which a clone is refused. */
+        CONFINED,
+        /** It follows its file, but its VMs and volumes keep their prefix, and so their data. */
+        UNCONFINED
+    }
+
     private static final String LOOPBACK = "127.0.0.1";
 
     public CloneSettings {
         originals = List.copyOf(originals);
         ports = Collections.unmodifiableMap(new TreeMap<>(ports));
         exposed = Collections.unmodifiableSet(new TreeSet<>(exposed));
+    }
+
+    /** Returns whether the deployment is kept away from the original, the outside and its scheduled jobs. */
+    public boolean confines() {
+        return restored != Restored.UNCONFINED;
+    }
+
+    /** Returns the settings of a restored copy without its confinement. */
+    public CloneSettings unconfined() {
+        return new CloneSettings(originals, true, Map.of(), Set.of(), Restored.UNCONFINED);
     }
 
     PortForward mapped(PortForward port) {
@@ -37,7 +57,10 @@ public record CloneSettings(List<String> originals, boolean egress, Map<Integer,
     }
 
     VmSpec confined(VmSpec vm, String prefix, FieldReader entry) {
-        if (vm.networks().stream().anyMatch(network -> network.cluster() == null)) {
+        if (!confines()) {
+            return vm;
+        }
+        if (restored == null && vm.networks().stream().anyMatch(network -> network.cluster() == null)) {
             entry.error(
                     "networks",
                     "a clone cannot use NAT or a bridge, through which it would reach the original: put the VM on a cluster network with 'network: NAME'");
@@ -45,6 +68,7 @@ public record CloneSettings(List<String> originals, boolean egress, Map<Integer,
         }
         return vm.toBuilder()
                 .networks(vm.networks().stream()
+                        .filter(network -> network.cluster() != null)
                         .map(network -> confined(network, vm, prefix))
                         .toList())
                 .extras(vm.extras().withFolders(readOnly(vm.extras().folders())))

@@ -19,7 +19,7 @@ import java.util.stream.Stream;
  * @param name the deployment's name, or null for the name in the file
  * @param ports the host ports to publish instead, by the host port in the file
  * @param network the cluster network for the interfaces and ports that would use NAT by default, or null
- * @param cloned the changes for a clone; null for any other deployment
+ * @param cloned the changes for a clone or a restored copy; null for any other deployment
  */
 public record DeployOverrides(
         String name,
@@ -77,9 +77,11 @@ public record DeployOverrides(
 
     /** Returns the options as {@code deploy} takes them. */
     public String options() {
-        return Stream.concat(
+        return Stream.of(
                         Stream.ofNullable(name).map("--name "::concat),
-                        ports.entrySet().stream().map(port -> "--port " + port.getKey() + "=" + port.getValue()))
+                        ports.entrySet().stream().map(port -> "--port " + port.getKey() + "=" + port.getValue()),
+                        Stream.ofNullable(cloned == null || cloned.confines() ? null : "--unconfined"))
+                .flatMap(options -> options)
                 .collect(Collectors.joining(" "));
     }
 }

@@ -25,7 +25,7 @@ final class FileScope {
     /** The default of each VM's {@code recreate}. */
     final boolean recreate;
 
-    /** Null unless the deployment is a clone. */
+    /** Null unless the deployment is a clone or a restored copy. */
     final CloneSettings cloned;
 
     final FileServers servers = new FileServers();
@@ -57,16 +57,25 @@ final class FileScope {
     /** Returns the mapping with the host port that the deploy's options give it. */
     PortForward overridden(PortForward port) {
         unusedOverrides.remove(port.hostPort());
-        if (cloned != null) {
+        if (isConfined()) {
             return cloned.mapped(port);
         }
         int hostPort = portOverrides.getOrDefault(port.hostPort(), port.hostPort());
         return new PortForward(hostPort, port.guestPort(), port.address(), port.protocol());
     }
 
-    /** Returns the prefix of a volume or a network. A clone has its own even of those that the file shares. */
+    /** Returns the prefix of a volume. A copy has its own even of those that the file shares. */
     String prefixOf(boolean own) {
         return own || cloned != null ? prefix : "";
+    }
+
+    /** Returns the prefix of a network. A confined copy has its own even of those that the file shares. */
+    String prefixOfNetwork(boolean own) {
+        return own || isConfined() ? prefix : "";
+    }
+
+    private boolean isConfined() {
+        return cloned != null && cloned.confines();
     }
 
     /** Returns the overridden ports that no entry has published. */

@@ -120,7 +120,7 @@ final class NetworkFields {
                 byDefault ? file.defaultNetwork : null,
                 ClusterInterface.NETWORK,
                 ClusterInterface.NETWORK_RULE);
-        String prefix = file.prefixOf(in.flag("prefix", true) && !byDefault);
+        String prefix = file.prefixOfNetwork(in.flag("prefix", true) && !byDefault);
         String bridge = in.text("bridge", null, BRIDGE, "the name of a bridge on the hosts");
         String mac = in.text("mac", null, MAC, "a MAC address with an even first byte, like 02:53:44:00:01:02");
         boolean cluster = type.equals("cluster");

@@ -44,14 +44,22 @@ final class DeploymentSnapshotFormatTest {
         assertGolden(
                 """
                 {"snapshot":"s@1","expires":"t","idleS":60,"volumes":["v"],"networks":["n"]}""",
-                new CloneEntry("s@1", "t", 60, Set.of("v"), Set.of("n")));
+                new CloneEntry("s@1", "t", null, 60, Set.of("v"), Set.of("n")));
+        assertGolden(
+                """
+                {"snapshot":"s@1","expires":"t","ttlS":40,"volumes":[],"networks":[]}""",
+                new CloneEntry("s@1", "t", 40L, null, Set.of(), Set.of()));
+        assertGolden(
+                """
+                {"originals":["s"],"egress":false,"ports":{},"exposed":[],"restored":"CONFINED"}""",
+                new CloneSettings(List.of("s"), false, Map.of(), Set.of(), CloneSettings.Restored.CONFINED));
         assertGolden("{\"everyS\":60,\"keep\":3,\"memory\":true}", new SnapshotSchedule(60, 3, true));
         assertGolden("{\"seen\":{\"2\":5,\"5\":2}}", AddressSwap.of(Map.of(5, 2)));
         assertGolden(
                 """
                 {"name":"c","ports":{},"cloned":{"originals":["s"],"egress":false,"ports":{"80":20000},"exposed":[]}}""",
                 new DeployOverrides(
-                        "c", null, null, new CloneSettings(List.of("s"), false, Map.of(80, 20_000), Set.of())));
+                        "c", null, null, new CloneSettings(List.of("s"), false, Map.of(80, 20_000), Set.of(), null)));
     }
 
     @Test

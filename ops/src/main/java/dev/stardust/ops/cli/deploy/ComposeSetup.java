@@ -79,7 +79,7 @@ final class ComposeSetup implements Preparation.Cluster, Preparation.Workstation
     @Override
     public boolean isClone(String deployment) {
         return Stream.of(client.ask(Deployments.LIST, null))
-                .anyMatch(one -> one.name().equals(deployment) && one.cloneOf() != null);
+                .anyMatch(one -> one.name().equals(deployment) && (one.cloneOf() != null || one.copyOf() != null));
     }
 
     @Override

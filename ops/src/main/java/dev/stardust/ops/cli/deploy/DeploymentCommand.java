@@ -96,6 +96,9 @@ public final class DeploymentCommand {
         }
 
         private static String origin(Summary one) {
+            if (Boolean.TRUE.equals(one.confined())) {
+                return "confined copy of " + one.copyOf();
+            }
             return one.cloneOf() == null
                     ? ""
                     : "clone of " + one.cloneOf()

@@ -26,10 +26,19 @@ final class FileOptions {
             description = "Restart every VM with new disks, as Docker recreates containers. Volumes are kept.")
     private boolean recreates;
 
+    @Option(
+            names = "--unconfined",
+            description =
+                    "Lift the confinement of a deployment that was restored with 'cluster restore --as'. From then on, it has the ports, networks, egress and scheduled jobs of its file.")
+    private boolean unconfined;
+
     String query() {
         List<String> options = new ArrayList<>();
         if (prune) {
             options.add("prune=true");
+        }
+        if (unconfined) {
+            options.add("unconfined=true");
         }
         if (recreates) {
             options.add("fresh-disk=" + ApiClient.escape(DeployOptions.ALL_VMS));

@@ -4,16 +4,16 @@ import dev.stardust.vm.catalog.NetworkMember;
 import dev.stardust.vm.network.ClusterInterface;
 import dev.stardust.vm.network.Subnet;
 import java.util.ArrayList;
-import java.util.Collection;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 
 /** Looks names up in a zone. A VM sees only the members of its own networks. Immutable. */
 final class ClusterNames {
@@ -23,15 +23,22 @@ final class ClusterNames {
     private final Map<String, NetworkMember> byReverseName = new HashMap<>();
     private final Map<String, NetworkMember> clients = new HashMap<>();
 
+    /** For each network of a clone or a confined copy, its name without the copy's prefix. */
+    private final Map<String, String> copiedNetworks = new HashMap<>();
+
     ClusterNames(Zone zone) {
         for (Zone.Entry entry : zone.entries()) {
             NetworkMember member = entry.member();
-            Set<String> names = new LinkedHashSet<>(member.settings().names());
-            names.add(member.vm());
-            names.add(member.settings().shortName(member.vm()));
-            names.forEach(name ->
-                    byName.computeIfAbsent(name, key -> new ArrayList<>()).add(member));
+            member.settings().namesOf(member.vm()).forEach(name -> byName.computeIfAbsent(
+                            name, key -> new ArrayList<>())
+                    .add(member));
             byReverseName.put(reverseName(member.address()), member);
+            if (member.inCopy()) {
+                member.settings()
+                        .networks()
+                        .forEach(network ->
+                                copiedNetworks.put(network, member.settings().shortName(network)));
+            }
             if (entry.local()) {
                 clients.put(member.addressText(), member);
             }
@@ -60,16 +67,64 @@ final class ClusterNames {
                                     || own.shortName(network).equals(qualified.group(2)))
                             .toList();
             if (!networks.isEmpty()) {
-                return Optional.of(named(qualified.group(1), networks));
+                return Optional.of(named(client, qualified.group(1), networks));
             }
         }
-        return Optional.of(named(name, own.networks())).filter(found -> !found.isEmpty());
+        return Optional.of(named(client, name, own.networks())).filter(found -> !found.isEmpty());
     }
 
-    private List<NetworkMember> named(String name, Collection<String> networks) {
-        return NetworkMember.best(byName.getOrDefault(name, List.of()).stream()
-                .filter(member -> !Collections.disjoint(member.settings().networks(), networks))
-                .toList());
+    /**
+     * A name never mixes the VMs of several networks, whatever their health, because those may be different applications. The
+     * client's own deployment comes first, then its networks in their order, and the networks of copies last.
+     */
+    private List<NetworkMember> named(NetworkMember client, String name, List<String> networks) {
+        List<String> searched = networks.stream()
+                .sorted(Comparator.comparing(copiedNetworks::containsKey))
+                .toList();
+        List<String> withoutTwins = searched.stream()
+                .filter(network -> !hasOriginalOf(network, networks))
+                .toList();
+        List<NetworkMember> visible = byName.getOrDefault(name, List.of()).stream()
+                .filter(member -> !Collections.disjoint(
+                        member.settings().networks(), member.vm().equals(name) ? searched : withoutTwins))
+                .toList();
+        List<NetworkMember> own = visible.stream()
+                .filter(member ->
+                        !client.deployment().isEmpty() && member.deployment().equals(client.deployment()))
+                .toList();
+        List<NetworkMember> preferred = own.isEmpty() ? visible : own;
+        return searched.stream()
+                .filter(network -> preferred.stream().anyMatch(member -> isOn(member, network)))
+                .findFirst()
+                .map(network -> NetworkMember.best(servingOn(network, preferred, visible)))
+                .orElse(List.of());
+    }
+
+    /** A client of the original must not reach the copy, even while the original lacks the name. */
+    private boolean hasOriginalOf(String network, List<String> networks) {
+        String plain = copiedNetworks.get(network);
+        return plain != null
+                && networks.stream()
+                        .anyMatch(other -> !copiedNetworks.containsKey(other)
+                                && (other.equals(plain) || other.endsWith("-" + plain)));
+    }
+
+    /** A deployment counts with all its replicas, because an update may be moving them to another network. */
+    private static List<NetworkMember> servingOn(
+            String network, List<NetworkMember> preferred, List<NetworkMember> visible) {
+        Set<String> deployments = preferred.stream()
+                .filter(member -> isOn(member, network))
+                .map(NetworkMember::deployment)
+                .collect(Collectors.toSet());
+        return visible.stream()
+                .filter(member -> member.deployment().isEmpty()
+                        ? isOn(member, network)
+                        : deployments.contains(member.deployment()))
+                .toList();
+    }
+
+    private static boolean isOn(NetworkMember member, String network) {
+        return member.settings().networks().contains(network);
     }
 
     /** Returns the full name of the VM that a name below {@code in-addr.arpa} stands for. */
