@@ -25,6 +25,7 @@ final class DeployOrder {
     private final List<Step> releasing;
     private final List<Step> unmounting;
     private final List<Step> takingOver;
+    private final Map<String, List<Step>> yielding = new HashMap<>();
     private final Map<String, Long> surges;
     private final boolean holds;
 
@@ -70,9 +71,51 @@ final class DeployOrder {
         takingOver = kept.stream()
                 .filter(step -> volumes(step).anyMatch(volume -> taken.contains(volume.name())))
                 .toList();
+        if (ordered) {
+            findYielding(kept);
+        }
         surges = kept.stream()
                 .filter(step -> step.has(Startup.Role.SURGE))
                 .collect(Collectors.groupingBy(step -> rules(step).startup().entry(), Collectors.counting()));
+    }
+
+    /** A VM yields only if the deploy starts it after the job, or leaves it out. Any other VM is meant to run beside the job. */
+    private void findYielding(List<Step> kept) {
+        Map<String, List<Step>> later = new HashMap<>();
+        kept.stream()
+                .filter(step -> step.before() != null && !step.has(Startup.Role.JOB))
+                .forEach(step -> mounted(step)
+                        .forEach(volume -> later.computeIfAbsent(volume.name(), name -> new ArrayList<>())
+                                .add(step)));
+        for (List<Step> stage : stages) {
+            List<Step> reached = stage.stream()
+                    .filter(step -> step.change().kind() != VmChange.Kind.GONE)
+                    .toList();
+            reached.stream().filter(step -> step.before() != null).forEach(step -> mounted(step)
+                    .forEach(volume ->
+                            later.getOrDefault(volume.name(), new ArrayList<>()).remove(step)));
+            reached.stream()
+                    .filter(job -> job.has(Startup.Role.JOB) && !waitsForSchedule(job))
+                    .forEach(job -> yielding.put(
+                            job.vm(),
+                            volumes(job)
+                                    .flatMap(needed -> later.getOrDefault(needed.name(), List.of()).stream()
+                                            .filter(user -> mounted(user).anyMatch(needed::excludes)))
+                                    .distinct()
+                                    .toList()));
+        }
+    }
+
+    /** Returns the volumes that an existing VM has until the deploy changes it. */
+    private static Stream<VolumeMount> mounted(Step step) {
+        return step.before().spec().extras().volumes().stream();
+    }
+
+    /** Returns the existing VMs that must stop while one of these jobs runs, because it needs their volumes. */
+    List<Step> yieldingTo(Stream<Step> jobs) {
+        return jobs.flatMap(job -> yielding.getOrDefault(job.vm(), List.of()).stream())
+                .distinct()
+                .toList();
     }
 
     private static Rules rules(Step step) {

@@ -46,6 +46,10 @@ final class DeploymentSteps {
         RUN_AS,
         /** Shut a VM down gracefully. */
         STOP,
+        /** Shut a VM down, so that a job can use its volume. */
+        YIELD,
+        /** Start a VM again if it is still stopped for a job. */
+        RESUME,
         /** Roll a VM back to its previous spec. */
         BACK,
         /** Shut an extra replica down, and remove it. */
@@ -60,6 +64,8 @@ final class DeploymentSteps {
         UNMOUNTING,
         /** VMs are stopped first if others take over their volumes. */
         RELEASING,
+        /** VMs are stopped while the jobs of a stage use their volumes. */
+        YIELDING,
         STARTING,
         REMOVING,
         CHANGING,
@@ -69,6 +75,8 @@ final class DeploymentSteps {
         /** New VMs that took over a volume are removed before its former user returns. */
         RETURNING,
         GOING_BACK,
+        /** The VMs that have yielded start again, unless the deploy has reached them since. */
+        RESUMING,
         /** The new VMs are being removed from the cluster state. */
         UNDOING,
         ENDED
@@ -82,6 +90,7 @@ final class DeploymentSteps {
     private final List<String> notRolledBack = new ArrayList<>();
     private final Deque<String> progressLines = new ArrayDeque<>();
     private final Set<DeploymentPlan.Step> started = new HashSet<>();
+    private final Set<String> yielded = new HashSet<>();
     private final Update update;
     private final boolean ordered;
     private final boolean first;
@@ -94,6 +103,9 @@ final class DeploymentSteps {
     private final long expectedHealthy;
 
     private Phase phase = Phase.STARTING;
+    /** The phase after {@link Phase#RESUMING}; null before it. */
+    private Phase last;
+
     private String outcome = "";
     private int done;
     private int healthy;
@@ -210,6 +222,8 @@ final class DeploymentSteps {
             waiting.clear();
         } else if (!removing
                 && phase != Phase.UNMOUNTING
+                && phase != Phase.YIELDING
+                && phase != Phase.RESUMING
                 && phase != Phase.GOING_BACK
                 && phase != Phase.RETIRING
                 && phase != Phase.RELEASING) {
@@ -225,9 +239,20 @@ final class DeploymentSteps {
     }
 
     private Phase following() {
+        Phase next = successor();
+        if (last == null && (next == Phase.UNDOING || next == Phase.ENDED)) {
+            last = next;
+            return Phase.RESUMING;
+        }
+        return next;
+    }
+
+    private Phase successor() {
         return switch (phase) {
             case UNMOUNTING -> failures.isEmpty() ? Phase.RELEASING : undo(false);
-            case RELEASING -> failures.isEmpty() ? Phase.STARTING : undo(false);
+            case RELEASING -> failures.isEmpty() ? Phase.YIELDING : undo(false);
+            case YIELDING -> failures.isEmpty() ? Phase.STARTING : afterFailure();
+            case RESUMING -> last;
             case RETURNING -> Phase.GOING_BACK;
             case STARTING -> failures.isEmpty() ? Phase.CHANGING : afterFailure();
             case CHANGING -> isStepwise() && !failures.isEmpty() ? afterFailure() : afterStage();
@@ -240,7 +265,7 @@ final class DeploymentSteps {
 
     private Phase afterStage() {
         if (++stage < order.stages().size()) {
-            return Phase.STARTING;
+            return Phase.YIELDING;
         }
         stage = 0;
         isHeld = order.holds();
@@ -286,6 +311,11 @@ final class DeploymentSteps {
             case UNMOUNTING -> order.unmounting().stream().map(step -> new HostRequest(Verb.STOP, step));
             case RETURNING -> removals(order.takingOver());
             case RELEASING -> order.releasing().stream().map(step -> new HostRequest(Verb.STOP, step));
+            case YIELDING ->
+                order.yieldingTo(order.stages().get(stage).stream().filter(skipped.negate())).stream()
+                        .filter(step -> yielded.add(step.vm()))
+                        .map(step -> new HostRequest(Verb.YIELD, step));
+            case RESUMING -> order.yieldingTo(steps.stream()).stream().map(step -> new HostRequest(Verb.RESUME, step));
             case STARTING -> requests(order.stages().get(stage), Verb.START, VmChange.Kind.NEW);
             case CHANGING ->
                 Stream.concat(
@@ -341,6 +371,8 @@ final class DeploymentSteps {
             case RETIRE -> note("removing the extra replica " + vm);
             case REMOVE -> note("removing the new VM " + vm);
             case STOP -> note("stopping " + vm + " if it is running");
+            case YIELD -> note("stopping " + vm + " if it is running, because a job needs its volume");
+            case RESUME -> {}
             case BACK -> note("rolling back " + vm);
             case START, RUN_AS -> {
                 if (isReported(order.step())) {

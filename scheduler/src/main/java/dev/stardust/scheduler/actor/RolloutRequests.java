@@ -13,9 +13,11 @@ import dev.stardust.scheduler.host.HostWatch;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.LongRequests;
+import dev.stardust.vm.actor.ReasonCode;
 import dev.stardust.vm.actor.Reconfigure;
 import dev.stardust.vm.actor.StopCause;
 import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.GuardEntry;
 import dev.stardust.vm.catalog.HostState;
@@ -28,6 +30,7 @@ import dev.stardust.vm.spec.Startup;
 import dev.stardust.vm.volume.HostTasks.Subject;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -97,6 +100,8 @@ final class RolloutRequests {
                 sent.add(step.vm()); // A rollback must start a VM again that only released a volume.
                 yield shutDown(step);
             }
+            case YIELD -> shutDown(step, StopCause.YIELDED_TO_JOB);
+            case RESUME -> resume(step);
             case RETIRE ->
                 shutDown(step)
                         .thenCompose(reply -> reply.ok() ? remove(step) : CompletableFuture.completedStage(reply));
@@ -138,9 +143,24 @@ final class RolloutRequests {
                                         told)));
     }
 
+    /** The host knows why the VM is stopped, so a new leader also leaves a VM alone that a user has stopped. */
+    private CompletionStage<VmReply> resume(Step step) {
+        return catalog.current().thenApply(writer::requireOwnership).thenCompose(picture -> {
+            Placement place = picture.placements().getOrDefault(step.vm(), step.place());
+            return hosts.look(place.host(), step.vm())
+                    .thenCompose(view -> view.map(VmView::reasonCode).equals(Optional.of(ReasonCode.YIELDED_TO_JOB))
+                            ? act(step.vm(), place, HostActor.Verb.START)
+                            : done(step));
+        });
+    }
+
     private CompletionStage<VmReply> shutDown(Step step) {
+        return shutDown(step, StopCause.droppedFrom(step.entry().deployment()));
+    }
+
+    private CompletionStage<VmReply> shutDown(Step step, StopCause cause) {
         return drained(step)
-                .thenCompose(idle -> withPlacement(step, picture -> stop(step, picture.placed(step.vm()))))
+                .thenCompose(idle -> withPlacement(step, picture -> stop(step, picture.placed(step.vm()), cause)))
                 .thenApply(reply -> reply.code() == ErrorCode.NOT_FOUND ? VmReply.done(step.vm()) : reply);
     }
 
@@ -377,8 +397,7 @@ final class RolloutRequests {
                 .exceptionally(failure -> HostDesk.failed(step.vm(), failure));
     }
 
-    private CompletionStage<VmReply> stop(Step step, Placement place) {
-        StopCause cause = StopCause.droppedFrom(step.entry().deployment());
+    private CompletionStage<VmReply> stop(Step step, Placement place, StopCause cause) {
         return hosts.tell(
                 place.host(),
                 step.vm(),

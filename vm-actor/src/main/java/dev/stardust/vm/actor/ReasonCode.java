@@ -21,6 +21,8 @@ public enum ReasonCode {
     RESTART_PENDING,
     /** The VM is suspended with all other VMs of an idle clone. */
     IDLE_CLONE,
+    /** A deploy has stopped the VM so that a job can use its volume. Only a {@link VmView} has this code. */
+    YIELDED_TO_JOB,
     /** No decision depends on the reason, or the code is from a newer version. */
     OTHER;
 

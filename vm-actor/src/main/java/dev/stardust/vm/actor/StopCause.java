@@ -39,6 +39,14 @@ public record StopCause(Kind kind, String text) {
     public static final StopCause ASLEEP_BEFORE_SNAPSHOT =
             new StopCause(Kind.REQUEST, "it slept before the snapshot of its deployment");
 
+    /** The deploy starts the VM again after the job. */
+    public static final StopCause YIELDED_TO_JOB =
+            new StopCause(Kind.REQUEST, "a job of its deployment needs its volume");
+
+    /** The cause for a VM that has failed over without running, because it mounts the volume of a VM that runs. */
+    public static final StopCause FOLLOWED_VOLUME =
+            new StopCause(Kind.UNWANTED, "it has moved here with its volume, and has not run since");
+
     /** A stop because the host reboots or powers off. */
     public static final StopCause HOST_SHUTDOWN = new StopCause(Kind.SHUTDOWN, "its host was shut down");
 

@@ -203,6 +203,11 @@ public record VolumeMount(
         return new VolumeMount(name, path, readOnly, sizeMib, content, was, true, dedup, populate);
     }
 
+    /** Whether two running VMs cannot have these mounts: a volume has one writer, or any number of readers. */
+    public boolean excludes(VolumeMount other) {
+        return name.equals(other.name) && !(readOnly && other.readOnly);
+    }
+
     /** Returns the disk serial number by which the guest finds the volume. It has 20 characters, the virtio limit. */
     public String serial() {
         return "vol-"

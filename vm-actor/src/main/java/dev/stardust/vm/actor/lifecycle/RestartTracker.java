@@ -153,9 +153,17 @@ final class RestartTracker {
                 isToRun(record, state),
                 record.restarts(),
                 record.spec().id(),
-                state.rests() && !reboots(record) && delayMs(record).isPresent()
-                        ? ReasonCode.RESTART_PENDING
-                        : record.reasonCode(),
+                reasonCode(record, state),
                 operation);
+    }
+
+    private ReasonCode reasonCode(VmRecord vm, VmState state) {
+        if (!state.rests() || reboots(vm)) {
+            return vm.reasonCode();
+        }
+        if (delayMs(vm).isPresent()) {
+            return ReasonCode.RESTART_PENDING;
+        }
+        return StopCause.YIELDED_TO_JOB.equals(vm.stopCause()) ? ReasonCode.YIELDED_TO_JOB : vm.reasonCode();
     }
 }

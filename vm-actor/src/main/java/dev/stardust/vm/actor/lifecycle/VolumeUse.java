@@ -28,7 +28,7 @@ record VolumeUse(String vm, String state, List<VolumeMount> volumes) {
             }
             for (VolumeMount has : use.volumes()) {
                 for (VolumeMount wants : wanted) {
-                    if (has.name().equals(wants.name()) && !(has.readOnly() && wants.readOnly())) {
+                    if (has.excludes(wants)) {
                         return "volume " + has.name() + " is in use: VM " + use.vm()
                                 + (has.readOnly() ? " reads it" : " writes to it") + ". Stop that VM first"
                                 + (has.readOnly() ? ", or mount the volume read-only (:ro) in both VMs" : "");
