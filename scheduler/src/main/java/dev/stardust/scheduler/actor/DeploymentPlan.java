@@ -37,7 +37,6 @@ import dev.stardust.vm.catalog.VmRevision;
 import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.spec.Startup;
 import dev.stardust.vm.spec.Update;
-import dev.stardust.vm.spec.VolumeMount;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -313,7 +312,7 @@ public final class DeploymentPlan {
         for (VmChange.Kind kind : List.of(VmChange.Kind.RESTART, VmChange.Kind.NEW)) {
             unplaced.stream()
                     .filter(step -> step.change().kind() == kind)
-                    .sorted(Comparator.comparing(step -> step.entry().ruled().with() != null))
+                    .sorted(Comparator.comparing(step -> VolumePlan.followsOthers(step.entry())))
                     .forEach(step -> demands.add(demand(step, holders)));
         }
         Map<String, String> hosts = hostsOf(demands);
@@ -351,13 +350,9 @@ public final class DeploymentPlan {
 
     private Demand demand(Step step, ImageHosts holders) {
         VmEntry vm = step.entry();
-        Set<String> itsVolumes =
-                vm.spec().extras().volumes().stream().map(VolumeMount::name).collect(Collectors.toSet());
         if (step.before() == null) {
-            return Demand.of(picture, vm, vm.spec().needs())
-                    .starting(picture, vm.spec())
-                    .bound(vm.host(), itsVolumes)
-                    .liking(holders.of(vm));
+            Demand anywhere = Demand.of(picture, vm, vm.spec().needs()).starting(picture, vm.spec());
+            return volumes.bound(vm, anywhere).liking(holders.of(vm));
         }
         // A running guest may refuse to release memory or CPUs, so no other VM can count on them yet.
         int least = step.change().live() ? 0 : Integer.MIN_VALUE;
@@ -371,7 +366,7 @@ public final class DeploymentPlan {
                 picture.hostName(step.place().host()),
                 vm.spec().needs(),
                 vm.group().equals(step.before().group()) ? "" : vm.group(),
-                itsVolumes,
+                VolumePlan.namesOf(vm),
                 Rules.NONE,
                 Map.of(),
                 Set.of(),

@@ -2,6 +2,7 @@ package dev.stardust.scheduler.deploy;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.scheduler.placement.Demand;
 import dev.stardust.vm.catalog.DiskReplicas;
 import dev.stardust.vm.catalog.MountableVolumes;
 import dev.stardust.vm.catalog.MoveEntry;
@@ -10,12 +11,19 @@ import dev.stardust.vm.catalog.ReadOnlyCopy;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.spec.Startup;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.IntFunction;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Plans the volumes of a deploy: checks their sizes, and determines which volumes are created on which hosts. Has no
@@ -26,6 +34,17 @@ public final class VolumePlan {
     private final Map<String, VolumeEntry> there;
     private final Map<String, Integer> sizesMib = new TreeMap<>();
     private final List<VmEntry> vms = new ArrayList<>();
+
+    /** By volume, the VMs that must run on its host. */
+    private final Map<String, Group> groups = new HashMap<>();
+
+    /** VMs that are connected through their volumes. */
+    private static final class Group {
+        final Set<String> volumes = new HashSet<>();
+
+        /** The name of the host to which one of the new VMs is pinned, or empty. */
+        String host = "";
+    }
 
     /**
      * Plans the volumes of the {@code wanted} VMs.
@@ -44,6 +63,48 @@ public final class VolumePlan {
                 .forEach(name -> sizesMib.put(name, there.get(name).sizeMib()));
         wanted.forEach(vm -> takeSizes(vm, back));
         wanted.forEach(vm -> vms.add(sized(vm)));
+        wanted.forEach(this::addToGroup);
+    }
+
+    private void addToGroup(VmEntry vm) {
+        List<Group> connected = namesOf(vm).stream()
+                .map(volume -> groups.computeIfAbsent(volume, name -> {
+                    Group own = new Group();
+                    own.volumes.add(name);
+                    return own;
+                }))
+                .distinct()
+                .sorted(Comparator.comparingInt(group -> -group.volumes.size()))
+                .toList();
+        String pinned = picture.vms().containsKey(vm.spec().name()) ? "" : vm.host();
+        for (Group other : connected) {
+            Group largest = connected.get(0);
+            largest.host = Stream.of(largest.host, other.host, pinned)
+                    .filter(host -> !host.isEmpty())
+                    .findFirst()
+                    .orElse("");
+            if (!other.equals(largest)) {
+                largest.volumes.addAll(other.volumes);
+                other.volumes.forEach(volume -> groups.put(volume, largest));
+            }
+        }
+    }
+
+    /** Returns the names of a VM's volumes. */
+    public static Set<String> namesOf(VmEntry vm) {
+        return vm.spec().extras().volumes().stream().map(VolumeMount::name).collect(Collectors.toSet());
+    }
+
+    /** Ties a new VM to the host of all volumes that are connected to its own, such as through a job that prepares two of them. */
+    public Demand bound(VmEntry vm, Demand demand) {
+        Group group = namesOf(vm).stream().findAny().map(groups::get).orElseGet(Group::new);
+        return demand.bound(vm.host().isEmpty() ? group.host : vm.host(), group.volumes);
+    }
+
+    /** Whether a VM is placed after those whose host it should get. A job follows the services that use its volumes. */
+    public static boolean followsOthers(VmEntry vm) {
+        return vm.ruled().with() != null
+                || (vm.ruled().has(Startup.Role.JOB) && !namesOf(vm).isEmpty());
     }
 
     private void takeSizes(VmEntry vm, boolean back) {

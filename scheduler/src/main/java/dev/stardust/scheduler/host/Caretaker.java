@@ -9,6 +9,7 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.scheduler.placement.GuardPlan;
+import dev.stardust.scheduler.placement.VolumeGroup;
 import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
@@ -149,7 +150,11 @@ public final class Caretaker implements AutoCloseable {
                                 ACT_TIMEOUT,
                                 "starting VM " + vm,
                                 told -> new HostActor.StartVm(
-                                        vm, spec, picture.placed(vm).epoch(), told)))
+                                        vm,
+                                        spec,
+                                        picture.placed(vm).epoch(),
+                                        VolumeGroup.staysStopped(picture, vm) ? StopCause.FOLLOWED_VOLUME : null,
+                                        told)))
                 .thenAccept(VmReply::orThrow);
     }
 

@@ -27,9 +27,12 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -57,7 +60,7 @@ public final class FailoverPlan {
         Map<String, Step> looking = new HashMap<>();
         List<Demand> demands = new ArrayList<>();
         picture.all(Kind.GUARDS).forEach((vm, guard) -> {
-            if (isDown(picture, vm, guard.place())) {
+            if (isDown(picture, vm, guard.place()) && !VolumeGroup.staysStopped(picture, vm)) {
                 Step step = restartStep(picture, vm, guard.place(), now);
                 if (step.entry() == null) {
                     steps.add(step);
@@ -75,10 +78,18 @@ public final class FailoverPlan {
         }
         demands.sort(
                 Demand.placementOrder(looking.get(demands.get(0).vm()).from().host()));
-        Placer placer = new Placer(HostView.of(picture).stream()
-                .filter(host -> picture.isUpgraded(host.id()))
-                .toList());
+        List<HostView> hosts = HostView.of(picture);
+        Placer placer = new Placer(
+                hosts.stream().filter(host -> picture.isUpgraded(host.id())).toList());
+        Set<String> grouped = new HashSet<>();
         for (Demand demand : demands) {
+            List<String> group = MovePlan.sharingVolumes(picture, demand.vm());
+            if (group.size() > 1) {
+                if (grouped.addAll(group)) {
+                    steps.addAll(VolumeGroup.placed(picture, group, looking, hosts, placer));
+                }
+                continue;
+            }
             Step step = looking.get(demand.vm());
             Decision decision = placer.place(demand);
             steps.add(
@@ -155,7 +166,7 @@ public final class FailoverPlan {
                 return waits(vm, from, "its disks have" + missingCopy(picture, name));
             }
         }
-        Optional<String> bound = volumeObstacle(picture, entry);
+        Optional<String> bound = volumeObstacle(picture, entry).or(() -> VolumeGroup.obstacle(picture, entry));
         if (bound.isPresent()) {
             return waits(vm, from, bound.get());
         }
@@ -188,7 +199,7 @@ public final class FailoverPlan {
     }
 
     /** Returns the entry that another host starts if the VM does not restart from its latest snapshot. */
-    private static VmEntry restarted(VmEntry entry) {
+    static VmEntry restarted(VmEntry entry) {
         // A restored VM would otherwise resume the memory of an older revision.
         VmEntry next = names(entry.spec()).containsAll(names(entry.updated().spec())) ? entry.updated() : entry;
         return next.spec().extras().volumes().isEmpty() && !hasReplicatedMemory(next)
@@ -205,9 +216,6 @@ public final class FailoverPlan {
 
     private static Optional<String> volumeObstacle(Picture picture, VmEntry entry) {
         for (VolumeMount volume : entry.spec().extras().volumes()) {
-            if (picture.usersOf(volume.name()).size() > 1) {
-                return Optional.of("other VMs also use its volume " + volume.name());
-            }
             String host = Mirrors.owner(picture, volume.name()).orElse("");
             if (volume.replicated() != null && !Mirrors.existsWithout(picture, volume.name(), host)) {
                 return Optional.of("its volume " + volume.name() + " has" + missingCopy(picture, volume.name()));
@@ -250,6 +258,7 @@ public final class FailoverPlan {
                 .filter(volume -> volume.readOnly() && volume.replicated() == null)
                 .findFirst()
                 .map(volume -> "its volume " + volume.name() + " is read-only")
+                .or(() -> VolumeGroup.usedByOthers(picture, entry).map("other VMs also use its volume "::concat))
                 .or(() -> volumeObstacle(picture, entry));
     }
 
@@ -311,10 +320,13 @@ public final class FailoverPlan {
      * result lists those steps.
      */
     public static Change<List<Step>> change(Picture picture, List<Step> steps, long term) {
-        List<Step> going = steps.stream()
+        Set<String> batch = steps.stream()
                 .filter(step -> !step.to().isEmpty())
                 .limit(AT_ONCE)
-                .toList();
+                .flatMap(step -> MovePlan.sharingVolumes(picture, step.vm()).stream())
+                .collect(Collectors.toSet());
+        List<Step> going =
+                steps.stream().filter(step -> batch.contains(step.vm())).toList();
         List<Compare> when = new ArrayList<>(List.of(new Compare.InTerm(term)));
         List<Op> then = new ArrayList<>();
         for (Step step : going) {

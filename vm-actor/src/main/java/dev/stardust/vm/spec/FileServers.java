@@ -46,6 +46,9 @@ public final class FileServers {
     /** The first mount of each volume that does not share it. */
     private final Map<String, FieldReader> unshared = new LinkedHashMap<>();
 
+    /** The first read-only mount of each unshared volume that has {@code durability: replicated}. */
+    private final Map<String, FieldReader> replicatedReaders = new LinkedHashMap<>();
+
     FileServers() {}
 
     /** Returns the name of the VM that serves a volume. */
@@ -60,6 +63,9 @@ public final class FileServers {
 
     void addUnshared(FieldReader in, VolumeMount mount) {
         unshared.putIfAbsent(mount.name(), in);
+        if (mount.readOnly() && mount.replicated() != null) {
+            replicatedReaders.putIfAbsent(mount.name(), in);
+        }
     }
 
     /** Records the settings of a shared volume's mount. Errors are recorded in the reader. */
@@ -92,6 +98,7 @@ public final class FileServers {
                 mount.error("name", "another mount shares volume " + volume + ", so this one needs 'shared: true' too");
             }
         });
+        requireReplicatingJobs(vms);
         Map<String, List<VmSpec>> clients = new TreeMap<>();
         vms.forEach(vm -> vm.extras().shares().forEach(mount -> clients.computeIfAbsent(
                         mount.volume(), volume -> new ArrayList<>())
@@ -107,6 +114,20 @@ public final class FileServers {
                         clients.entrySet().stream().map(each -> server(disks.get(each.getKey()), each.getValue())),
                         vms.stream().map(FileServers::waiting))
                 .toList();
+    }
+
+    /** Only a writer creates a volume's copies, and only a job takes turns with the readers. */
+    private void requireReplicatingJobs(List<VmSpec> vms) {
+        vms.stream()
+                .filter(vm -> vm.rules().has(Startup.Role.JOB))
+                .flatMap(job -> job.extras().volumes().stream())
+                .filter(mount -> !mount.readOnly() && mount.replicated() != null)
+                .forEach(mount -> replicatedReaders.remove(mount.name()));
+        replicatedReaders
+                .values()
+                .forEach(mount -> mount.error(
+                        "durability",
+                        "does not apply to a read-only mount: set 'durability' on the VM that writes to the volume"));
     }
 
     /** The root disk is replicated because it lists the clients that may reclaim their locks after a failover. */

@@ -101,11 +101,7 @@ record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders, List<S
             fields.error(
                     "dedup", "does not apply to a read-only mount: set 'dedup' on the VM that writes to the volume");
         }
-        if (replicated && volume.readOnly() && !shared) {
-            fields.error(
-                    "durability",
-                    "does not apply to a read-only mount: set 'durability' on the VM that writes to the volume");
-        }
+
         fields.finish();
         return volume;
     }
