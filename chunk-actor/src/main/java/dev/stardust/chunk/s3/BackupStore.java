@@ -24,7 +24,7 @@ import java.util.regex.Pattern;
 
 /**
  * Creates, reads and deletes the backups in a repository. A backup's object is written after its chunks, so a backup
- * that is listed is complete. Methods block. Not thread safe.
+ * that is listed can be restored. Methods block. Not thread safe.
  *
  * <p>Internal: not part of the supported API.
  */
@@ -32,10 +32,13 @@ public final class BackupStore {
     /** Ends the name of a backup that lacks some unreadable objects. */
     public static final String PARTIAL = "-partial";
 
+    /** Ends the name of a backup that has every object, but lacks writable binds that the user has not excluded. */
+    public static final String WITHOUT_BINDS = "-without-binds";
+
     private static final DateTimeFormatter NAME =
             DateTimeFormatter.ofPattern("uuuuMMdd-HHmmss-SSS", Locale.ROOT).withZone(ZoneOffset.UTC);
-    private static final Pattern KEY = Pattern.compile(
-            PackRepository.CLUSTERS + "([\\w-]{1,64})/backups/(\\d{8}-\\d{6}-\\d{3}(?:-partial)?)\\.(plain|enc)");
+    private static final Pattern KEY = Pattern.compile(PackRepository.CLUSTERS
+            + "([\\w-]{1,64})/backups/(\\d{8}-\\d{6}-\\d{3}(?:-partial|-without-binds)?)\\.(plain|enc)");
 
     /** A backup in a listing. Its name is its start time in UTC. */
     public record Listed(String name, String cluster, boolean encrypted) {}
@@ -79,7 +82,16 @@ public final class BackupStore {
 
     /** Returns the start time of the backup with that name. */
     public static Instant timeOf(String name) {
-        return Instant.from(NAME.parse(name.replace(PARTIAL, "")));
+        return Instant.from(NAME.parse(name.replace(PARTIAL, "").replace(WITHOUT_BINDS, "")));
+    }
+
+    public static boolean isComplete(String name) {
+        return !name.endsWith(PARTIAL) && !name.endsWith(WITHOUT_BINDS);
+    }
+
+    /** Returns whether new backups are encrypted. */
+    public boolean encrypts() throws IOException {
+        return repository.key().isPresent();
     }
 
     public static String nameAt(Instant time) {

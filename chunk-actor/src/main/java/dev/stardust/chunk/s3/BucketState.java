@@ -39,6 +39,7 @@ public final class BucketState implements CollectionFence, BackupDigests {
     private static final String PLAIN_BACKUPS = PREFIX + "plain-backups/";
     private static final String DOWNLOADED = PREFIX + "downloaded/";
     private static final String LATEST_BACKUPS = PREFIX + "latest-backup/";
+    private static final String LATEST_INCOMPLETE = PREFIX + "latest-incomplete-backup/";
     private static final String FENCE = PREFIX + "fence";
     private static final String FENCE_LEASE = "bucket-collection";
 
@@ -94,19 +95,32 @@ public final class BucketState implements CollectionFence, BackupDigests {
         return change(
                 key,
                 old -> old.isEmpty() || BucketEntry.decode(old).role() == entry.role()
-                        ? List.of(new Op.Delete(key), new Op.Delete(LATEST_BACKUPS + entry.name()))
+                        ? List.of(
+                                new Op.Delete(key),
+                                new Op.Delete(LATEST_BACKUPS + entry.name()),
+                                new Op.Delete(LATEST_INCOMPLETE + entry.name()))
                         : List.of());
     }
 
-    /** Records the name of a repository's latest complete backup. An empty name removes the record. */
-    public void setLatestBackup(BucketEntry repository, String backup) throws IOException {
-        set(LATEST_BACKUPS + repository.name(), backup);
+    /** Records the names of a repository's latest complete and incomplete backups. An empty name removes its record. */
+    public void setLatestBackups(BucketEntry repository, String complete, String incomplete) throws IOException {
+        set(LATEST_BACKUPS + repository.name(), complete);
+        set(LATEST_INCOMPLETE + repository.name(), incomplete);
     }
 
     /** Returns the name of the latest complete backup in any repository that the cluster uses. */
     public Optional<String> latestBackup() {
+        return latest(LATEST_BACKUPS);
+    }
+
+    /** Returns whether the cluster's latest backup lacks data. */
+    public boolean isLatestBackupIncomplete() {
+        return latest(LATEST_INCOMPLETE).orElse("").compareTo(latestBackup().orElse("")) > 0;
+    }
+
+    private Optional<String> latest(String prefix) {
         return entries().stream()
-                .flatMap(entry -> registry.now().get(LATEST_BACKUPS + entry.name()).stream())
+                .flatMap(entry -> registry.now().get(prefix + entry.name()).stream())
                 .map(BucketState::text)
                 .max(String::compareTo);
     }

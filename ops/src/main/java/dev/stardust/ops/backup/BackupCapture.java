@@ -1,5 +1,6 @@
 package dev.stardust.ops.backup;
 
+import dev.stardust.chunk.s3.BackupStore;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -16,6 +17,7 @@ import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.MemoryEntry;
 import dev.stardust.vm.catalog.Picture;
@@ -70,7 +72,7 @@ public final class BackupCapture {
     private final Map<String, ResolvedSpec> snapshots = new TreeMap<>();
 
     private final List<String> warnings = new ArrayList<>();
-    private boolean incomplete;
+    private boolean skipsObjects;
 
     /** With {@code partial}, content that cannot be read is reported instead of failing the backup. */
     public BackupCapture(
@@ -109,6 +111,10 @@ public final class BackupCapture {
             }
         }
         snapshots.values().forEach(this::addSnapshot);
+        WritableBinds binds = writableBinds();
+        if (!binds.isEmpty()) {
+            warnings.add("the backup lacks the data in " + binds.describe());
+        }
     }
 
     BackupState state() {
@@ -119,8 +125,24 @@ public final class BackupCapture {
                 entries, volumes, vms, stopped, KeyEntries.id(registry.now()).orElse(null), warnings);
     }
 
-    boolean isIncomplete() {
-        return incomplete;
+    /** Removes the saved memory that an unencrypted backup must not hold. */
+    void omitSecretMemory() {
+        warnings.addAll(SecretMemory.removeFrom(entries, List.of(vms, stopped)));
+    }
+
+    WritableBinds writableBinds() {
+        return WritableBinds.of(picture.vms().values());
+    }
+
+    /** Returns the end of the backup's name, which is empty only for a complete backup. */
+    String nameSuffix(boolean lacksBinds) {
+        if (skipsObjects) {
+            return BackupStore.PARTIAL;
+        }
+        // An older node would not list the other name, and would collect the backup's chunks as garbage.
+        boolean allUpgraded =
+                picture.hosts().values().stream().allMatch(host -> host.level() >= HostEntry.SAFE_DEFAULTS_LEVEL);
+        return !lacksBinds ? "" : allUpgraded ? BackupStore.WITHOUT_BINDS : BackupStore.PARTIAL;
     }
 
     /** Repeats a step while it fails with CONFLICT, which means that the object is changing. */
@@ -167,7 +189,7 @@ public final class BackupCapture {
                     "cannot back up " + what + ": " + Causes.text(cause)
                             + ". To back up everything else, add --partial");
         }
-        incomplete = true;
+        skipsObjects = true;
         warnings.add("the backup lacks " + what + ": " + Causes.text(cause));
     }
 

@@ -11,6 +11,8 @@ import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import java.io.IOException;
 import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
 
 /** This cluster's backups at one normalized URL, and their records in the cluster state. Methods block. */
 record BackupRepository(Identity identity, Catalog catalog, BucketTier bucketTier, String url) {
@@ -28,13 +30,13 @@ record BackupRepository(Identity identity, Catalog catalog, BucketTier bucketTie
         bucketTier.state().register(entry());
     }
 
-    /** Records the latest complete backup, whose age the metrics report. */
+    /** Records the latest complete and the latest incomplete backup, for the metrics. */
     void recordLatest() throws IOException {
-        String latest = store().list().stream()
+        Map<Boolean, String> latest = store().list().stream()
                 .map(BackupStore.Listed::name)
-                .filter(name -> !name.endsWith(BackupStore.PARTIAL))
-                .reduce("", (older, newer) -> newer);
-        bucketTier.state().setLatestBackup(entry(), latest);
+                .collect(Collectors.partitioningBy(
+                        BackupStore::isComplete, Collectors.reducing("", (older, newer) -> newer)));
+        bucketTier.state().setLatestBackups(entry(), latest.get(true), latest.get(false));
     }
 
     /** Deletes a backup, and requests the garbage collection that frees its data. */

@@ -19,21 +19,22 @@ public record BackupRunner(
         EventLog eventLog,
         BackupCapture.Factory captures) {
     /** Writes a backup to the request's URL, which must be normalized. */
-    Buckets.BackupResult backUp(Buckets.BackupRequest request, Progress progress) throws IOException {
+    BackupWriter.Outcome backUp(Buckets.BackupRequest request, Progress progress) throws IOException {
         BackupRepository target = repository(request.url());
         target.register(); // Fails before any guest is paused.
         synchronized (bucketTier.backupLock()) {
-            Buckets.BackupResult result = new BackupWriter(
+            BackupWriter.Outcome outcome = new BackupWriter(
                             chunkNode,
                             bucketTier,
                             captures.create(request.partial()),
                             target.store(),
-                            request.verify(),
+                            request,
                             progress)
                     .run();
             target.recordLatest();
-            report("backup " + result.name() + " was written to " + request.url());
-            return result;
+            report("backup " + outcome.result().name() + " was written to " + request.url());
+            outcome.problem().ifPresent(this::report);
+            return outcome;
         }
     }
 

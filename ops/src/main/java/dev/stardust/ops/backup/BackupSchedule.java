@@ -56,10 +56,15 @@ public record BackupSchedule(
                 .join();
     }
 
-    /** Returns the schedule with new settings. It keeps its progress unless the URL changes. */
+    /** Returns the schedule with new settings. It keeps its progress unless the URL changes. Other excluded binds make a backup due at once, so that the alert reflects them. */
     public static BackupSchedule of(Buckets.ScheduleRequest settings, Optional<BackupSchedule> before, long nowMs) {
         return before.filter(old -> old.writesTo(settings.url()))
-                .map(old -> new BackupSchedule(settings, old.sinceMs, old.lastRunMs, old.problem, old.backups))
+                .map(old -> new BackupSchedule(
+                        settings,
+                        old.sinceMs,
+                        old.settings.excludedBinds().equals(settings.excludedBinds()) ? old.lastRunMs : 0,
+                        old.problem,
+                        old.backups))
                 .orElse(new BackupSchedule(settings, nowMs, 0, "", List.of()));
     }
 
@@ -97,7 +102,7 @@ public record BackupSchedule(
                 backups.stream().filter(name -> !name.equals(backup)).toList());
     }
 
-    /** Returns the backups to remove. The latest complete one stays, because it may be the last with a dead host's data. */
+    /** Returns the backups to remove. The latest that skipped no object stays, because it may be the last with a dead host's data. */
     public List<String> expired(Instant now) {
         SnapshotPolicy retention =
                 new SnapshotPolicy(settings.everyS(), settings.keepLast(), 0, settings.keepDaily(), null);

@@ -8,20 +8,34 @@ import dev.stardust.ops.api.Job;
 import dev.stardust.ops.resource.Buckets;
 import dev.stardust.ops.resource.Named;
 import java.io.IOException;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 
 /** Writes, finds and removes the backups in a bucket. Methods block. */
 public record BackupService(Supplier<BucketTier> bucketTier, Supplier<BackupRunner> backupRunner) {
+    /** Fails after the backup is stored if it lacks a writable bind that neither the request nor the schedule excludes. */
     public Buckets.BackupResult backUp(Buckets.BackupRequest request, Job job) throws IOException {
-        return backupRunner
-                .get()
-                .backUp(
-                        new Buckets.BackupRequest(
-                                BucketService.normalize(request.url()), request.partial(), request.verify()),
-                        job::progressOrCancel);
+        WritableBinds.requireValid(request.excludedBinds());
+        BackupRunner runner = backupRunner.get();
+        String url = BucketService.normalize(request.url());
+        List<String> excluded = new ArrayList<>(request.excludedBinds());
+        BackupSchedule.current(runner.catalog())
+                .filter(schedule -> schedule.writesTo(url))
+                .ifPresent(schedule -> excluded.addAll(schedule.settings().excludedBinds()));
+        BackupWriter.Outcome outcome = runner.backUp(
+                new Buckets.BackupRequest(url, request.partial(), request.verify(), excluded), job::progressOrCancel);
+        outcome.problem().ifPresent(problem -> {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    outcome.result().warnings().stream()
+                            .map(warning -> "\nwarning: " + warning)
+                            .collect(Collectors.joining("", problem, "")));
+        });
+        return outcome.result();
     }
 
     public List<BackupStore.Listed> backupsIn(String url) throws IOException {

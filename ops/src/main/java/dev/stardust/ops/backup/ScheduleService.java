@@ -48,8 +48,14 @@ public record ScheduleService(Supplier<Identity> identity, Supplier<Catalog> cat
                 keepLast,
                 request.keepDaily(),
                 request.partial(),
-                request.verify());
-        catalog.get().now().requireLevel(HostEntry.BACKUP_LEVEL); // Any host may become the leader.
+                request.verify(),
+                request.excludedBinds());
+        WritableBinds.requireValid(settings.excludedBinds());
+        // Any host may become the leader.
+        catalog.get()
+                .now()
+                .requireLevel(
+                        settings.excludedBinds().isEmpty() ? HostEntry.BACKUP_LEVEL : HostEntry.SAFE_DEFAULTS_LEVEL);
         new BackupRepository(identity.get(), catalog.get(), bucketTier.get(), settings.url()).register();
         return changeSchedule(before -> Optional.of(BackupSchedule.of(settings, before, System.currentTimeMillis())));
     }
@@ -68,7 +74,17 @@ public record ScheduleService(Supplier<Identity> identity, Supplier<Catalog> cat
                                 .truncatedTo(ChronoUnit.SECONDS)
                                 .toString(),
                         latest,
-                        schedule.problem()))
+                        problemOf(schedule, picture)))
                 .orElse(new Buckets.Schedule(null, null, latest, ""));
+    }
+
+    private static String problemOf(BackupSchedule schedule, Picture picture) {
+        return !schedule.problem().isEmpty()
+                ? schedule.problem()
+                : WritableBinds.of(picture.vms().values())
+                        .without(schedule.settings().excludedBinds())
+                        .problem()
+                        .map(why -> "each backup is incomplete: " + why)
+                        .orElse("");
     }
 }

@@ -42,9 +42,13 @@ public final class ScheduledBackups implements AutoCloseable {
         CompletableFuture<Void> gcHold = new CompletableFuture<>();
         var unused = runner.catalog().holding(() -> gcHold);
         try {
-            Buckets.BackupResult result =
-                    runner.backUp(new Buckets.BackupRequest(url, settings.partial(), settings.verify()), Progress.NONE);
+            Buckets.BackupResult result = runner.backUp(
+                            new Buckets.BackupRequest(
+                                    url, settings.partial(), settings.verify(), settings.excludedBinds()),
+                            Progress.NONE)
+                    .result();
             result.warnings().forEach(warning -> runner.report("backup " + result.name() + ": " + warning));
+            // Also for an incomplete backup, which a retry would not complete.
             runner.updateSchedule(url, schedule -> schedule.succeeded(result.name()));
         } catch (IOException | RuntimeException e) {
             if (!lane.isShutdown()) {

@@ -129,6 +129,10 @@ final class MemberGauges {
                 "backup_age_seconds",
                 "The age of the latest complete backup in a bucket, or else of the schedule; NaN without either.",
                 sinceMs.map(ms -> (System.currentTimeMillis() - ms) / 1e3).orElse(Double.NaN));
+        out.flag(
+                "backup_incomplete",
+                "Whether the latest backup in a bucket lacks data.",
+                bucketTier.state().isLatestBackupIncomplete());
         out.add(
                 "backup_interval_seconds",
                 "The interval of scheduled backups; 0 without a schedule.",

@@ -1,5 +1,6 @@
 package dev.stardust.ops.resource;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import java.util.List;
 import java.util.Map;
 
@@ -12,7 +13,8 @@ public final class Buckets {
                     "/cluster/backups",
                     BackupRequest.class,
                     BackupResult.class,
-                    "Back up the cluster with its data to a bucket. Only chunks that the bucket lacks are uploaded.")
+                    "Back up the cluster with its data to a bucket. Only chunks that the bucket lacks are uploaded."
+                            + " The job fails after it has stored the backup if a writable bind is not in 'excludedBinds'.")
             .asJob();
     public static final Operation<Void, StoredBackup[]> BACKUPS = Operation.get(
                     "/cluster/backups", StoredBackup[].class, "List the backups in the bucket ?url=URL, oldest first.")
@@ -59,23 +61,37 @@ public final class Buckets {
      *
      * @param partial whether objects that cannot be read are skipped instead of failing the backup
      * @param verify whether all data is read back from the bucket, and uploaded again if it is damaged
+     * @param excludedBinds the host paths of the writable binds whose data a complete backup may lack
      */
-    public record BackupRequest(@Needed String url, boolean partial, boolean verify) {
-        /** Creates a request that reads nothing back. */
-        public BackupRequest(String url, boolean partial) {
-            this(url, partial, false);
+    public record BackupRequest(
+            @Needed String url,
+            boolean partial,
+            boolean verify,
+            @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> excludedBinds) {
+        public BackupRequest {
+            excludedBinds = excludedBinds == null ? List.of() : List.copyOf(excludedBinds);
         }
     }
 
     /**
-     * The settings of scheduled backups. {@code partial} and {@code verify} are as in {@link BackupRequest}.
+     * The settings of scheduled backups. {@code partial}, {@code verify} and {@code excludedBinds} are as in {@link BackupRequest}.
      *
      * @param everyS the interval in seconds
      * @param keepLast the number of latest backups to keep; 0 or missing for 7
      * @param keepDaily also keeps the latest backup of each of this many days in UTC
      */
     public record ScheduleRequest(
-            @Needed String url, @Needed Integer everyS, int keepLast, int keepDaily, boolean partial, boolean verify) {}
+            @Needed String url,
+            @Needed Integer everyS,
+            int keepLast,
+            int keepDaily,
+            boolean partial,
+            boolean verify,
+            @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> excludedBinds) {
+        public ScheduleRequest {
+            excludedBinds = excludedBinds == null ? List.of() : List.copyOf(excludedBinds);
+        }
+    }
 
     /**
      * The state of scheduled backups.
@@ -83,7 +99,7 @@ public final class Buckets {
      * @param settings missing if there is no schedule
      * @param next when the next backup is due, in ISO 8601; missing if there is no schedule
      * @param latest the name of the cluster's latest complete backup, scheduled or not; missing if there is none
-     * @param problem why the last scheduled backup failed; empty if it did not
+     * @param problem why the last scheduled backup failed, or why the backups are incomplete; otherwise empty
      */
     public record Schedule(ScheduleRequest settings, String next, String latest, String problem) {}
 

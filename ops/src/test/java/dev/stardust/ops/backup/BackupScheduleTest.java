@@ -15,7 +15,7 @@ class BackupScheduleTest {
     private static final long NOW_MS = NOW.toEpochMilli();
 
     private static Buckets.ScheduleRequest hourly(String url, int keepLast, int keepDaily) {
-        return new Buckets.ScheduleRequest(url, 3_600, keepLast, keepDaily, true, false);
+        return new Buckets.ScheduleRequest(url, 3_600, keepLast, keepDaily, true, false, null);
     }
 
     private static BackupSchedule after(int keepLast, int keepDaily, String... backups) {
@@ -55,6 +55,27 @@ class BackupScheduleTest {
         BackupSchedule schedule =
                 after(1, 0, "20260102-000000-000", "20260103-000000-000-partial", "20260104-000000-000-partial");
         assertEquals(List.of("20260103-000000-000-partial"), schedule.expired(NOW));
+    }
+
+    @Test
+    void backupsWithoutBindsKeepTheIntervalAndTheRetention() {
+        String latest = BackupStore.nameAt(NOW) + BackupStore.WITHOUT_BINDS;
+        BackupSchedule schedule = after(1, 0, "20260102-000000-000", "20260103-000000-000-without-binds", latest);
+        assertEquals(NOW_MS + HOUR_MS, schedule.dueMs(NOW_MS));
+        assertEquals(List.of("20260103-000000-000-without-binds", "20260102-000000-000"), schedule.expired(NOW));
+        assertEquals(
+                List.of("20260103-000000-000-without-binds", "20260102-000000-000"),
+                schedule.succeeded("20260105-010000-000-partial").expired(NOW));
+    }
+
+    @Test
+    void isDueAtOnceWhenABindIsExcluded() {
+        Optional<BackupSchedule> before = Optional.of(after(1, 0, BackupStore.nameAt(NOW)));
+        Buckets.ScheduleRequest excluding = new Buckets.ScheduleRequest("a", 3_600, 1, 0, true, false, List.of("/srv"));
+        assertEquals(NOW_MS, BackupSchedule.of(excluding, before, NOW_MS).dueMs(NOW_MS));
+        assertEquals(
+                NOW_MS + HOUR_MS,
+                BackupSchedule.of(hourly("a", 2, 0), before, NOW_MS).dueMs(NOW_MS));
     }
 
     @Test

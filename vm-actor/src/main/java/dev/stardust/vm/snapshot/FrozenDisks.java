@@ -10,6 +10,7 @@ import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.disk.DiskOps;
+import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.start.HostDisks;
 import dev.stardust.vm.volume.VmMirrors;
 import dev.stardust.vm.worker.RemoteMachine;
@@ -78,12 +79,17 @@ final class FrozenDisks {
         int own = vm.disks().size();
         int[] layers = new int[own + vm.extras().volumes().size()];
         for (int i = 0; i < layers.length; i++) {
-            boolean readOnly = i < own
+            boolean unchanged = i < own
                     ? vm.disks().get(i).readOnly()
-                    : vm.extras().volumes().get(i - own).readOnly();
-            layers[i] = readOnly ? 0 : freeze(vm, i);
+                    : isUnchanged(vm.extras().volumes().get(i - own));
+            layers[i] = unchanged ? 0 : freeze(vm, i);
         }
         return layers;
+    }
+
+    /** A host creates a volume when a VM first starts with it, which a scheduled job may not have done yet. */
+    private boolean isUnchanged(VolumeMount volume) {
+        return volume.readOnly() || Files.notExists(disks.volumes().folder(volume.name()));
     }
 
     private int freeze(ResolvedSpec vm, int disk) throws IOException {

@@ -10,6 +10,7 @@ import java.io.PrintWriter;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
@@ -53,12 +54,20 @@ final class BackupScheduleCommand extends ResultCommand<Buckets.Schedule> {
             description = "Skip objects that cannot be read, such as the VMs and volumes of a dead host.")
     private boolean partial;
 
+    @Mixin
+    private ExcludedBinds excludedBinds;
+
     @Option(names = "--off", description = "Turn scheduled backups off. Existing backups are kept.")
     private boolean off;
 
     @Override
     protected Buckets.Schedule fetch(ApiClient client) {
-        boolean hasSettings = every != null || keepLast != null || keepDaily != 0 || verify || partial;
+        boolean hasSettings = every != null
+                || keepLast != null
+                || keepDaily != 0
+                || verify
+                || partial
+                || !excludedBinds.paths().isEmpty();
         if (url == null ? hasSettings : off) {
             throw new CliException(
                     CliException.USAGE,
@@ -78,7 +87,8 @@ final class BackupScheduleCommand extends ResultCommand<Buckets.Schedule> {
                         Objects.requireNonNullElse(keepLast, 0),
                         keepDaily,
                         partial,
-                        verify));
+                        verify,
+                        excludedBinds.paths()));
     }
 
     @Override
@@ -92,6 +102,7 @@ final class BackupScheduleCommand extends ResultCommand<Buckets.Schedule> {
                     + (settings.partial() ? ", partial if necessary" : ""));
             out.println("keeps     the latest " + settings.keepLast()
                     + (settings.keepDaily() == 0 ? "" : ", and one a day for " + settings.keepDaily() + " days"));
+            settings.excludedBinds().forEach(path -> out.println("excludes  " + Printable.of(path)));
             out.println("next      " + schedule.next());
         }
         out.println("latest    " + Objects.requireNonNullElse(schedule.latest(), "no complete backup"));

@@ -52,7 +52,7 @@ public final class BucketCommands {
         return "url=" + ApiClient.escape(completeUrl(url));
     }
 
-    static void backUp(ApiClient client, String url, boolean partial, boolean verify) {
+    static void backUp(ApiClient client, String url, boolean partial, boolean verify, List<String> excludedBinds) {
         if (verify) {
             requireCurrentNode(client);
         }
@@ -61,7 +61,7 @@ public final class BucketCommands {
                 () -> Jobs.run(
                         client,
                         Buckets.BACKUP,
-                        new Buckets.BackupRequest(completeUrl(url), partial, verify),
+                        new Buckets.BackupRequest(completeUrl(url), partial, verify, excludedBinds),
                         "backing up",
                         soFar -> {}));
         warn(done.warnings());
@@ -223,7 +223,7 @@ public final class BucketCommands {
             return expired(own, keepLast);
         }
 
-        /** Always keeps the latest complete backup, which may be the last one with the volumes of a dead host. */
+        /** Always keeps the latest backup that skipped no object, which may be the last one with the volumes of a dead host. */
         static List<String> expired(List<String> oldestFirst, int keep) {
             List<String> expired = new ArrayList<>(oldestFirst.subList(0, Math.max(0, oldestFirst.size() - keep)));
             oldestFirst.stream()

@@ -143,7 +143,8 @@ final class ClusterAdminCommands {
             mixinStandardHelpOptions = true,
             description = {
                 "Back up the cluster to a bucket, or its state to a file.",
-                "A backup to a bucket is incremental, and includes images, snapshots, volumes and VM disks.",
+                "A backup to a bucket is incremental, and includes images, snapshots, volumes and VM disks."
+                        + " It has no data of binds. If a VM has a writable bind that is not excluded, the backup is stored, but the command fails.",
                 "A backup file records the names and locations of everything in the cluster. It does not"
                         + " contain disk or memory data (chunks), or the cluster key that persistent memory needs: save"
                         + " that key with 'stardust cluster export-key'."
@@ -177,14 +178,20 @@ final class ClusterAdminCommands {
                 description = "With --to, read all data back from the bucket, and upload damaged chunks again.")
         private boolean verify;
 
+        @Mixin
+        private ExcludedBinds excludedBinds;
+
         @Override
         public Integer call() throws IOException {
-            if ((file == null) == (bucket == null) || (file != null && (partial || verify || looksLikeBucket(file)))) {
+            if ((file == null) == (bucket == null)
+                    || (file != null
+                            && (partial || verify || !excludedBinds.paths().isEmpty() || looksLikeBucket(file)))) {
                 throw new CliException(
-                        CliException.USAGE, "pass either FILE or --to s3://BUCKET/PREFIX [--partial] [--verify]");
+                        CliException.USAGE,
+                        "pass either FILE or --to s3://BUCKET/PREFIX [--partial] [--verify] [--exclude-bind PATH]");
             }
             if (bucket != null) {
-                BucketCommands.backUp(node.client(), bucket, partial, verify);
+                BucketCommands.backUp(node.client(), bucket, partial, verify, excludedBinds.paths());
                 return 0;
             }
             CliContext.current().requirePlainJvm();

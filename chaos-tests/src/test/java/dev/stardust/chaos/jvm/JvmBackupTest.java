@@ -1,0 +1,137 @@
+package dev.stardust.chaos.jvm;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotNull;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.Operator;
+import dev.stardust.chaos.s3.S3Server;
+import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.UUID;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** Checks what a backup omits, and how it reports that. */
+class JvmBackupTest extends OnThreeHosts {
+    @Override
+    int hosts() {
+        return 1;
+    }
+
+    @BeforeAll
+    void authorize() throws Exception {
+        S3Server.authorize(user.at().data());
+    }
+
+    private static String newUrl() throws Exception {
+        return S3Server.shared().url(UUID.randomUUID().toString());
+    }
+
+    private List<String> backups(String url) throws Exception {
+        return user.out("cluster backups ls -q " + url).lines().toList();
+    }
+
+    @Test
+    void aBackupIsIncompleteUntilEachWritableBindIsExcluded(@TempDir Path directory) throws Exception {
+        String url = newUrl();
+        String backUp = "cluster backup --to " + url;
+        String job = "{name: dump, " + VM + "command: [exit, '0'], schedule: '0 3 1 1 *', volumes: [%s]}";
+        user.with("deploy", "{name: jobs, vms: [" + job.formatted("{name: dumps, path: /dumps, size: 16MiB}") + "]}")
+                .ok();
+        user.out("snapshot create dump --name unused");
+        user.out("snapshot rm unused");
+        user.out(backUp);
+        assertEquals(0, user.metric("backup_incomplete"), "a job that has not run blocks no backup");
+        String complete = backups(url).get(0);
+
+        Path data = Files.createDirectory(directory.resolve("data"));
+        Path logs = Files.createDirectory(data.resolve("logs"));
+        String binds = "{folder: %s, path: /data}, {folder: %s, path: /logs}, {folder: %s, path: /all, readOnly: true}"
+                .formatted(data, logs, directory);
+        user.with("deploy", "{name: binds, vms: [" + job.replace("dump", "db").formatted(binds) + "]}")
+                .ok();
+        user.type(backUp).refused(6, "is stored", "--exclude-bind " + data + " --exclude-bind " + logs + "\n");
+        user.type(backUp + " --partial --exclude-bind " + data).refused(6, "and add --exclude-bind " + logs + "\n");
+        assertEquals(1, user.metric("backup_incomplete"));
+        assertTrue(user.out("cluster backups schedule").contains("latest    " + complete));
+        assertTrue(backups(url).get(2).endsWith("-without-binds"));
+
+        Cli.Answer restore = user.type("cluster restore --yes --deployment jobs --as copy --from " + url)
+                .ok();
+        assertTrue(restore.out().contains("-without-binds"), restore::toString);
+        assertEquals("copy-dumps\ndumps\n", user.out("volume ls -q"));
+
+        String schedule = "cluster backups schedule --keep-last 1 " + url;
+        assertTrue(user.out(schedule + " --every 1s").contains("problem   each backup is incomplete"));
+        user.await("/events", "", "-without-binds has expired");
+        user.out(schedule + " --every 1d");
+        assertEquals(1, user.metric("backup_incomplete"));
+
+        String shown = user.out(schedule + " --exclude-bind " + data + "/ --exclude-bind " + logs);
+        assertTrue(shown.contains("excludes  " + data + "\n") && !shown.contains("problem"), shown);
+        await("a complete backup clears the alert", () -> user.metric("backup_incomplete") == 0);
+        user.out(backUp);
+        user.out("cluster backups schedule --off");
+        user.out(backUp + " --exclude-bind " + data + " --exclude-bind " + logs);
+        assertEquals(0, user.metric("backup_incomplete"));
+    }
+
+    @Test
+    void anUnencryptedBackupOmitsTheMemoryOfVmsWithSecrets(@TempDir Path directory) throws Exception {
+        String url = newUrl();
+        Path secret = Files.writeString(directory.resolve("secret"), "hush");
+        user.with(
+                        "deploy",
+                        "{name: shop, vms: [{name: db, " + VM + "secrets: {key: " + secret + "}}, {name: web, " + VM
+                                + "}]}")
+                .ok();
+        shell("db", "echo flushed >/row; sync");
+        shell("web", "echo cached >/row");
+        user.out("deployment snapshot shop");
+        user.out("snapshot create db --name saved");
+        user.out("snapshot create db --name ram --type memory");
+        user.out(RUN + "clone --from saved");
+        user.out("sleep db");
+        String memory = state(cluster).all(Kind.SNAPSHOTS).get("saved").spec().memory();
+        assertNotNull(memory);
+
+        String warnings = user.type("cluster backup --to " + url).ok().err();
+        assertTrue(warnings.contains("omits saved memory") && warnings.contains("saved. To"), warnings);
+        assertEquals(0, user.metric("backup_incomplete"));
+
+        try (JvmCluster fresh = new JvmCluster(Files.createDirectory(directory.resolve("fresh")))) {
+            S3Server.authorize(fresh.add(1, LocalCluster.freePortBase(1)).data());
+            fresh.form(Operator.LIMIT_MS);
+            Operator there = fresh.operator();
+            there.out("cluster restore --yes --from " + url);
+            Picture restored = state(fresh);
+            assertFalse(restored.all(Kind.SNAPSHOTS).containsKey("ram"));
+            restored.all(Kind.SNAPSHOTS)
+                    .forEach((name, snapshot) ->
+                            assertEquals(snapshot.spec().name().equals("web"), snapshot.ran(), name));
+            assertNull(restored.vms().get("clone").asMade().spec().memory());
+
+            there.out("deployment restore shop shop@1 --forget");
+            assertEquals("cached\n", there.shell("web", "cat /row"));
+            there.out("reset clone --forget");
+            there.out(RUN + "copy --from saved");
+            for (String vm : List.of("db", "clone", "copy")) {
+                there.await("/vms/" + vm, "ready", "true");
+                assertEquals("flushed\n", there.shell(vm, "cat /row"), vm);
+            }
+        }
+    }
+
+    private static Picture state(JvmCluster of) {
+        return Picture.of(of.registry("node-1").now());
+    }
+}
