@@ -207,6 +207,15 @@ groups:
           summary: "A snapshot that {{ $labels.instance }} coordinated has failed"
           description: "Find the reason with 'stardust events', or in the node's log for a scheduled snapshot."
 
+      - alert: StardustBackupIncomplete
+        expr: max by (job) (stardust_backup_incomplete) == 1
+        for: 15m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The latest backup of {{ $labels.job }} lacks data"
+          description: "Find the missing binds or objects with 'stardust events' or 'stardust cluster restore --dry-run'."
+
       - alert: StardustBackupTooOld
         expr: |
           max by (job) (stardust_backup_age_seconds) > 2 * max by (job) (stardust_backup_interval_seconds > 0)

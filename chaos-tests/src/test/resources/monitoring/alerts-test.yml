@@ -319,6 +319,18 @@ tests:
         exp_samples: [{labels: '{instance="a",outcome="failure",severity="warning"}', value: 1}]
       - {eval_time: 70m, expr: *SnapshotFailed}
 
+  - name: StardustBackupIncomplete
+    interval: 1m
+    input_series:
+      - series: stardust_backup_incomplete{job="stardust",instance="a"}
+        values: 0x9 1x39 0x39
+    promql_expr_test:
+      - {eval_time: 24m, expr: &BackupIncomplete 'ALERTS{alertname="StardustBackupIncomplete",alertstate="firing"}'}
+      - eval_time: 25m
+        expr: sum without (alertname, alertstate) (ALERTS{alertname="StardustBackupIncomplete",alertstate="firing"})
+        exp_samples: [{labels: '{job="stardust",severity="critical"}', value: 1}]
+      - {eval_time: 70m, expr: *BackupIncomplete}
+
   - name: StardustBackupTooOld
     interval: 1m
     input_series:

@@ -8,8 +8,8 @@ import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.FolderMount;
 import java.util.Collection;
 import java.util.List;
+import java.util.NavigableMap;
 import java.util.Optional;
-import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -22,9 +22,9 @@ import java.util.stream.Stream;
  *
  * @param writers the names of the VMs, by host path
  */
-record WritableBinds(SortedMap<String, SortedSet<String>> writers) {
+record WritableBinds(NavigableMap<String, SortedSet<String>> writers) {
     static WritableBinds of(Collection<VmEntry> vms) {
-        SortedMap<String, SortedSet<String>> writers = new TreeMap<>();
+        NavigableMap<String, SortedSet<String>> writers = new TreeMap<>();
         for (VmEntry vm : vms) {
             // A VM that was restored to a snapshot gets the binds of its revision back at its next boot.
             Stream.of(vm.spec(), vm.asMade().spec())
@@ -49,7 +49,7 @@ record WritableBinds(SortedMap<String, SortedSet<String>> writers) {
 
     /** A path excludes only the bind of that path, so that a later bind below it is not lost unnoticed. */
     WritableBinds without(Collection<String> excluded) {
-        SortedMap<String, SortedSet<String>> rest = new TreeMap<>(writers);
+        NavigableMap<String, SortedSet<String>> rest = new TreeMap<>(writers);
         excluded.forEach(rest::remove);
         return new WritableBinds(rest);
     }
