@@ -167,7 +167,12 @@ record RestoreSteps(Catalog catalog, HostDesk hosts, Supplier<Picture> current) 
                 .map(picture.vms()::get)
                 .filter(Objects::nonNull)
                 .toList();
-        StartOrder order = new StartOrder(vms.stream().map(VmEntry::ruled));
+        StartOrder order = new StartOrder(
+                vms.stream().map(VmEntry::ruled),
+                entry.vms().stream()
+                        .filter(vm -> !entry.started().contains(vm))
+                        .flatMap(vm -> picture.find(Kind.VMS, vm).stream())
+                        .map(VmEntry::ruled));
         Map<String, CompletableFuture<VmReply>> starts = new TreeMap<>();
         Consumer<VmEntry> start = vm -> starts.computeIfAbsent(vm.spec().name(), this::start);
         vms.stream().filter(vm -> !StartSource.of(vm.spec()).isColdBoot()).forEach(start);

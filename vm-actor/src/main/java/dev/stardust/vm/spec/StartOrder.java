@@ -3,8 +3,10 @@ package dev.stardust.vm.spec;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.Deque;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -13,6 +15,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.BinaryOperator;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -22,13 +25,26 @@ import java.util.stream.Stream;
  * part of the supported API.
  */
 public final class StartOrder {
+    private static final BinaryOperator<Startup.Condition> STRONGER = BinaryOperator.maxBy(Comparator.naturalOrder());
+
     private final Map<String, Startup> entries = new LinkedHashMap<>();
     private final Map<String, Integer> stages = new HashMap<>();
     private final Map<String, Startup.Condition> awaited = new HashMap<>();
 
     /** A dependency that is not among these VMs is ignored. */
     public StartOrder(Stream<Rules> vms) {
-        vms.map(Rules::startup).filter(Objects::nonNull).forEach(vm -> entries.putIfAbsent(vm.entry(), vm));
+        this(vms, Stream.empty());
+    }
+
+    /**
+     * Orders the VMs that start while others of their deployment stay stopped, such as a finished job. A VM that depends on a
+     * stopped one inherits its dependencies.
+     */
+    public StartOrder(Stream<Rules> vms, Stream<Rules> stopped) {
+        Map<String, Startup> started = byEntry(vms);
+        Map<String, Startup> skipped = byEntry(stopped);
+        skipped.keySet().removeAll(started.keySet());
+        started.forEach((name, entry) -> entries.put(name, inheriting(entry, skipped)));
         Map<String, List<String>> dependents = new HashMap<>();
         Map<String, Integer> unmet = new HashMap<>();
         Deque<String> ready = new ArrayDeque<>();
@@ -36,7 +52,7 @@ public final class StartOrder {
             List<String> needs = needs(name);
             needs.forEach(other -> {
                 dependents.computeIfAbsent(other, key -> new ArrayList<>()).add(name);
-                awaited.merge(other, entry.dependsOn().get(other), (a, b) -> a.compareTo(b) > 0 ? a : b);
+                awaited.merge(other, entry.dependsOn().get(other), STRONGER);
             });
             unmet.put(name, needs.size());
             if (needs.isEmpty()) {
@@ -55,6 +71,34 @@ public final class StartOrder {
                     .filter(other -> unmet.merge(other, -1, Integer::sum) == 0)
                     .forEach(ready::add);
         }
+    }
+
+    private static Map<String, Startup> byEntry(Stream<Rules> vms) {
+        Map<String, Startup> all = new LinkedHashMap<>();
+        vms.map(Rules::startup).filter(Objects::nonNull).forEach(vm -> all.putIfAbsent(vm.entry(), vm));
+        return all;
+    }
+
+    private static Startup inheriting(Startup entry, Map<String, Startup> skipped) {
+        Map<String, Startup.Condition> dependsOn = new HashMap<>();
+        Set<String> seen = new HashSet<>();
+        Deque<Startup> open = new ArrayDeque<>(List.of(entry));
+        while (!open.isEmpty()) {
+            open.remove().dependsOn().forEach((other, condition) -> {
+                dependsOn.merge(other, condition, STRONGER);
+                if (skipped.containsKey(other) && seen.add(other)) {
+                    open.add(skipped.get(other));
+                }
+            });
+        }
+        return new Startup(entry.entry(), entry.role(), dependsOn);
+    }
+
+    /** Returns whether a VM waits for another one. Both must be among the ordered VMs. */
+    public boolean waitsFor(Rules vm, Rules other) {
+        return vm.startup() != null
+                && other.startup() != null
+                && needs(vm.startup().entry()).contains(other.startup().entry());
     }
 
     private List<String> needs(String entry) {
