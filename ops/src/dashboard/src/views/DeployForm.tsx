@@ -85,14 +85,23 @@ function FileButton(props: { label: string; directory?: boolean; onChosen: (file
   );
 }
 
-/** @param props.options the options of the last deploy, such as "--name staging", which an update keeps */
-export function DeployForm(props: { text: string; file: string; options?: string }) {
+/**
+ * @param props.options the options of the last deploy, such as "--name staging", which an update keeps
+ * @param props.confined whether the deployment is a confined copy
+ */
+export function DeployForm(props: { text: string; file: string; options?: string; confined?: boolean }) {
   const [source, setSource] = useState({ text: props.text, file: props.file, notes: [] as string[] });
-  const [flags, setFlags] = useState({ prune: false, container: false });
+  const [flags, setFlags] = useState({ prune: false, container: false, unconfined: false });
   const [state, setState] = useState<{ busy?: boolean; errors?: FileError[]; plan?: Plan }>({});
   const valuesOf = (name: string) =>
     [...(props.options ?? "").matchAll(new RegExp(`--${name} (\\S+)`, "g"))].map((found) => found[1] ?? "");
-  const params = { prune: flags.prune, name: valuesOf("name")[0], port: valuesOf("port") };
+  const params = {
+    prune: flags.prune,
+    // A node of 0.4 refuses this parameter, even if it is false.
+    unconfined: flags.unconfined || undefined,
+    name: valuesOf("name")[0],
+    port: valuesOf("port"),
+  };
   const showErrors = (error: unknown, file: string) => setState({ errors: parseErrors(messageOf(error), file) });
 
   const convert = async (files: File[]) => {
@@ -155,6 +164,7 @@ export function DeployForm(props: { text: string; file: string; options?: string
     const command = cli(
       "deploy",
       flags.prune && "--prune",
+      flags.unconfined && "--unconfined",
       option("--name", params.name),
       params.port.flatMap((port) => ["--port", port]),
       source.file,
@@ -197,6 +207,7 @@ export function DeployForm(props: { text: string; file: string; options?: string
       <footer class="form-foot">
         <div>
           {check("prune", "Stop VMs that are no longer in the file")}
+          {props.confined && check("unconfined", "Lift the confinement: use the file's ports, networks and jobs")}
           {check("container", "Run the services of a Compose project as containers")}
         </div>
         <button

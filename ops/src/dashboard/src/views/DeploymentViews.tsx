@@ -206,7 +206,14 @@ function History({ details }: { details: Details }) {
 
 function File({ details }: { details: Details }) {
   const current = details.history?.find((version) => version.revision === details.summary?.revision);
-  return <DeployForm text={current?.text ?? ""} file={`${details.name}.yaml`} options={current?.options} />;
+  return (
+    <DeployForm
+      text={current?.text ?? ""}
+      file={`${details.name}.yaml`}
+      options={current?.options}
+      confined={details.summary?.confined}
+    />
+  );
 }
 
 export function DeploymentView({ name, tab }: { name: string; tab: string }) {

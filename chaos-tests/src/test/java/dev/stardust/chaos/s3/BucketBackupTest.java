@@ -224,18 +224,25 @@ class BucketBackupTest {
         String file = "{name: shop, vms: [{name: db, " + common
                 + ", command: [sh, -c, 'sleep 2; touch /run/up; exec sleep 999'],"
                 + " health: {command: [test, -f, /run/up], intervalS: 1, startPeriodS: 60}, volumes: [{name: data, path: /data, size: 32MiB}]},"
-                + " {name: web, " + common + ", command: [sleep, '999'], dependsOn: {db: healthy}}]}";
+                + " {name: web, " + common + ", command: [sleep, '999'], dependsOn: {db: healthy}}," + " {name: mail, "
+                + common + ", command: ['true'], schedule: '0 0 29 2 *'}]}";
         try (BucketCluster cluster = BucketCluster.inJvm(directory.resolve("one"), 4096)) {
             cluster.out("image import --name app " + DaxImage.write(directory, 1));
             cluster.operator.with("deploy", file).ok();
             cluster.operator.shell("db", "echo saved >/data/file");
             cluster.out("volume create other --size 16MiB");
+            cluster.out("deployment clone shop trial --ttl 1h");
             cluster.out("cluster backup --to " + S3Server.shared().url(prefix));
+            String expiry = expiryOfClone(cluster);
+            cluster.out("deployment rm --force trial");
             cluster.operator.shell("db", "echo later >/data/file");
 
             assertTrue(
                     cluster.operator.type(restore + " --volume data").err().contains("choose another name with --as"));
-            assertTrue(cluster.operator.type(restore + " --volume date").err().contains("but it has data, other"));
+            assertTrue(cluster.operator
+                    .type(restore + " --volume date")
+                    .err()
+                    .contains("but it has data, other, trial-data"));
             assertTrue(
                     cluster.operator.type(restore + " --deployment shop").err().contains("already has"));
             cluster.out(restore + " --volume data --as old");
@@ -243,15 +250,32 @@ class BucketBackupTest {
                     "saved\n", cluster.out("run --rm --runtime container --net none -v old:/data app cat /data/file"));
             assertEquals("later\n", cluster.operator.shell("db", "cat /data/file"));
 
-            cluster.out(restore + " --deployment shop --as copy");
+            assertFalse(cluster.operator
+                    .type(restore + " --deployment shop --as copy")
+                    .ok()
+                    .err()
+                    .contains("not restored"));
+            assertTrue(cluster.operator.of("copy-mail", "reason").contains("scheduled jobs do not run"));
             assertEquals(List.of("running", "running"), cluster.states("copy-db", "copy-web"));
             assertEquals("saved\n", cluster.operator.shell("copy-db", "cat /data/file"));
             assertEquals("later\n", cluster.operator.shell("db", "cat /data/file"));
-            cluster.operator
-                    .with("deploy --name copy", file.replace("name: shop", "name: shop, prefix: true"))
-                    .ok();
+            cluster.operator.with("deploy --name copy", file).ok();
+            assertTrue(cluster.out("deployment ls").contains("confined copy of shop"));
+            assertTrue(cluster.operator.with("deploy --unconfined", file).err().contains("it was not restored"));
+            cluster.operator.with("deploy --name copy --unconfined", file).ok();
+            cluster.operator.with("deploy --name copy", file).ok();
+            assertFalse(cluster.out("deployment ls").contains("confined"));
             assertEquals("saved\n", cluster.operator.shell("copy-db", "cat /data/file"));
             cluster.out("deployment rm --force copy");
+
+            assertTrue(cluster.operator
+                    .type(restore + " --deployment trial")
+                    .ok()
+                    .err()
+                    .contains("3600 s after the restore"));
+            assertTrue(expiryOfClone(cluster).compareTo(expiry) > 0);
+            cluster.out("deployment rm --force trial");
+            cluster.out("deployment rm shop@1");
 
             cluster.out("deployment rm --force shop");
             cluster.out("volume rm data old other copy-data");
@@ -265,6 +289,11 @@ class BucketBackupTest {
             assertTrue(cluster.operator.with("plan", file).ok().out().contains("same"));
             cluster.out("deployment rm --force shop");
         }
+    }
+
+    private static String expiryOfClone(BucketCluster cluster) throws Exception {
+        return cluster.out("deployment inspect trial --format {{.summary.expires}}")
+                .strip();
     }
 
     @Test

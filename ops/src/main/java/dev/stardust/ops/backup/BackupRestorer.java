@@ -19,9 +19,11 @@ import dev.stardust.ops.volume.VolumeContents;
 import dev.stardust.scheduler.actor.Deploy;
 import dev.stardust.scheduler.actor.Leader;
 import dev.stardust.scheduler.actor.Remove;
+import dev.stardust.vm.actor.StopCause;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.actor.VolumeOrder;
 import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.CloneEntry;
 import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.catalog.ClusterSubnet;
 import dev.stardust.vm.catalog.HostEntry;
@@ -142,17 +144,17 @@ public final class BackupRestorer {
         }
         List<String> problems = new ArrayList<>(dataProblems);
         failures.forEach((vm, why) -> {
-            if (backup.vms().containsKey(vm)) {
+            if (only != null || backup.vms().containsKey(vm)) {
                 problems.add("VM " + vm + ": " + why);
             } else {
                 warnings.add("stopped VM " + vm + " cannot run: " + why);
             }
         });
-        return result(problems);
+        return result(backup.counts(), problems);
     }
 
-    private Buckets.RestoreResult result(List<String> problems) {
-        return new Buckets.RestoreResult(source.backup(), source.cluster(), backup.counts(), warnings, problems);
+    private Buckets.RestoreResult result(Map<String, Integer> counts, List<String> problems) {
+        return new Buckets.RestoreResult(source.backup(), source.cluster(), counts, warnings, problems);
     }
 
     /** Only the same restore may skip the objects that exist. */
@@ -162,11 +164,16 @@ public final class BackupRestorer {
 
     /** Refuses a restore that cannot even begin. */
     private void prepare() {
+        if (new RestoredClones(backup).hasRestoredCopy()) {
+            // An older node would take the copy for a clone, and remove its volumes with it.
+            current().requireLevel(HostEntry.SAFE_DEFAULTS_LEVEL);
+        }
         if (!current().find(Kind.SETTINGS, startedSetting()).equals(Optional.of(source.backup()))) {
             requireNoConflicts();
         }
         assignHosts();
         warnings.addAll(backup.warnings());
+        warnings.addAll(new RestoredClones(backup).warnings());
         if (!hasKey && !backup.keys(Kind.MEMORIES).isEmpty()) {
             warnings.add("persistent memory starts empty, because this cluster has another key. To keep it, first "
                     + IMPORT_KEY);
@@ -210,6 +217,13 @@ public final class BackupRestorer {
                                     ? ". Remove that, or choose another name with --as"
                                     : ". Remove them, or restore into a new cluster"));
         }
+        if (only != null && BackupSelection.renames(only)) {
+            new RestoredClones(backup).neighbour(current()).ifPresent(vm -> {
+                throw new ClusterException(
+                        ErrorCode.CONFLICT,
+                        "the copy would share a network with VM " + vm + ": choose another name with --as");
+            });
+        }
     }
 
     /** A selection is downloaded first, because the background download would fetch the whole backup. */
@@ -234,9 +248,32 @@ public final class BackupRestorer {
                 failures.put("volume " + name, Causes.text(e));
             }
         });
-        new RestoreOrder(backup.vms(), this::status)
-                .run(stage -> addVms(stage, true))
-                .forEach((vm, why) -> failures.put("VM " + vm, why));
+        order().run(stage -> addVms(stage, true)).forEach((vm, why) -> failures.put("VM " + vm, why));
+        requireNone(failures);
+        // Stopped VMs reserve memory too, so they come last. In a whole backup, one that does not fit still has its
+        // snapshot.
+        Map<String, String> omitted = addVms(backup.stopped(), false);
+        if (only != null) {
+            omitted.forEach((vm, why) -> failures.put("stopped VM " + vm, why));
+            requireNone(failures);
+        }
+        omitted.forEach((vm, why) -> warnings.add("stopped VM " + vm + " was restored only as a snapshot: " + why));
+        // The reserve would refuse the VMs in a cluster with fewer hosts.
+        putMissing(List.of(RESERVE));
+        // No clone expires until the restore has finished.
+        new RestoredClones(backup)
+                .ttlS()
+                .forEach((clone, ttlS) -> await(catalog.change(
+                        "renewing clone " + clone, picture -> RestoredClones.renewal(picture, clone, ttlS))));
+        await(catalog.change(
+                "finishing a restore",
+                picture -> new Change<>(List.of(), List.of(Kind.SETTINGS.delete(startedSetting())), null)));
+        Map<String, Integer> counts = backup.counts();
+        counts.put("stopped", backup.stopped().size() - omitted.size());
+        return result(counts, List.of());
+    }
+
+    private static void requireNone(Map<String, String> failures) {
         if (!failures.isEmpty()) {
             StringBuilder message = new StringBuilder(
                     "the backup was restored in part. Fix these problems, and run the command again:");
@@ -245,21 +282,11 @@ public final class BackupRestorer {
                             message.append('\n').append(what).append(": ").append(why));
             throw new ClusterException(ErrorCode.REFUSED, message.toString());
         }
-        // Stopped VMs reserve memory too, so they come last. One that does not fit still has its snapshot.
-        addVms(backup.stopped(), false)
-                .forEach((vm, why) -> warnings.add("stopped VM " + vm
-                        + (only == null ? " was restored only as a snapshot: " : " was not restored: ") + why));
-        // The reserve would refuse the VMs in a cluster with fewer hosts.
-        putMissing(List.of(RESERVE));
-        await(catalog.change(
-                "finishing a restore",
-                picture -> new Change<>(List.of(), List.of(Kind.SETTINGS.delete(startedSetting())), null)));
-        return result(List.of());
     }
 
     /** Fails if a service has crashed after {@link #run}. */
     void requireRunning() {
-        Map<String, String> crashed = new RestoreOrder(backup.vms(), this::status).crashed();
+        Map<String, String> crashed = order().crashed();
         if (!crashed.isEmpty()) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
@@ -383,6 +410,10 @@ public final class BackupRestorer {
                         null)));
     }
 
+    private RestoreOrder order() {
+        return new RestoreOrder(backup.vms(), backup.stopped().values(), this::status);
+    }
+
     private Optional<VmView> status(String vm) {
         return await(restoreChecks.hostDesk().look(catalog.now().requireAlive(vm), vm));
     }
@@ -406,7 +437,7 @@ public final class BackupRestorer {
         Semaphore slots = new Semaphore(atOnce);
         vms.forEach((name, vm) -> {
             VmEntry existing = picture.vms().get(name);
-            if (existing != null && !starts && !existing.spec().isSameVm(vm.spec())) {
+            if (existing != null && !starts && !isRestored(existing, vm)) {
                 failures.put(name, "this cluster has another VM of that name");
             } else if (existing == null && selected.test(vm)) {
                 slots.acquireUninterruptibly();
@@ -421,6 +452,13 @@ public final class BackupRestorer {
             }
         });
         slots.acquireUninterruptibly(atOnce);
+    }
+
+    /** The VMs of a copy get new ids, so they are recognized by their deployment, which this restore has created. */
+    private boolean isRestored(VmEntry existing, VmEntry saved) {
+        return only == null
+                ? existing.spec().isSameVm(saved.spec())
+                : existing.deployment().equals(saved.deployment());
     }
 
     private CompletionStage<Void> add(Picture picture, VmEntry saved, boolean starts) {
@@ -442,7 +480,10 @@ public final class BackupRestorer {
         });
         VmEntry vm = SecretReferences.withVersions(
                 hasKey ? pinned : pinned.with(pinned.spec().withRegions(null)), secrets(picture)::versionOf);
-        return leader.decide("restoring a VM", replyTo -> Deploy.ofRestored(vm, starts, replyTo))
+        StopCause cause = vm.ruled().schedule() != null && CloneEntry.isConfined(picture, vm.deployment())
+                ? StopCause.JOB_OF_CLONE
+                : StopCause.RESTORED;
+        return leader.decide("restoring a VM", replyTo -> Deploy.ofRestored(vm, starts ? null : cause, replyTo))
                 .thenCompose(decision -> leader.follow(decision, progress -> {}))
                 .thenCompose(added -> starts ? requireSecrets(vm) : CompletableFuture.completedStage(null));
     }

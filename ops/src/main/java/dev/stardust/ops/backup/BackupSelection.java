@@ -4,34 +4,55 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.input.Names;
 import dev.stardust.ops.resource.Buckets.RestoreSelection;
+import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SecretReferences;
+import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.DeployOverrides;
+import dev.stardust.vm.spec.VmSpec;
 import dev.stardust.vm.spec.VolumeMount;
+import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Function;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Reduces a backup to one volume, or to one deployment with its volumes and secrets. Has no side effects. */
 final class BackupSelection {
     private BackupSelection() {}
 
-    static BackupState of(BackupState all, RestoreSelection only) {
+    /** @param confinement returns the options of a deployment's copy, for the original's file */
+    static BackupState of(BackupState all, RestoreSelection only, Function<StoredFile, DeployOverrides> confinement) {
         if ((only.volume() == null) == (only.deployment() == null)) {
             throw new ClusterException(ErrorCode.USAGE, "select either a volume or a deployment");
         }
         if (only.volume() != null) {
             return volume(all, only.volume(), Objects.requireNonNullElse(only.name(), only.volume()));
         }
-        BackupState deployment = deployment(all, only.deployment());
-        return only.name() == null || only.name().equals(only.deployment())
-                ? deployment
-                : RenamedDeployment.of(deployment, only.deployment(), only.name());
+        if (!all.entries().containsKey(Kind.DEPLOYMENTS.key(only.deployment()))) {
+            throw missing("deployment", only.deployment(), namesOf(Kind.DEPLOYMENTS, all));
+        }
+        StoredFile file = StoredFile.of(all, only.deployment());
+        BackupState deployment = deployment(all, only.deployment(), file);
+        return withSnapshotWarnings(
+                renames(only)
+                        ? RenamedDeployment.of(deployment, only.deployment(), only.name(), file, confinement)
+                        : deployment);
+    }
+
+    /** Returns whether the selection is a deployment that gets another name. */
+    static boolean renames(RestoreSelection only) {
+        return only.deployment() != null && only.name() != null && !only.name().equals(only.deployment());
     }
 
     private static BackupState volume(BackupState all, String volume, String name) {
@@ -50,10 +71,7 @@ final class BackupSelection {
         return new BackupState.Volume(saved.entry().withNewId(), saved.content());
     }
 
-    private static BackupState deployment(BackupState all, String name) {
-        if (!all.entries().containsKey(Kind.DEPLOYMENTS.key(name))) {
-            throw missing("deployment", name, namesOf(Kind.DEPLOYMENTS, all));
-        }
+    private static BackupState deployment(BackupState all, String name, StoredFile file) {
         Set<String> keys = new HashSet<>(Set.of(
                 Kind.DEPLOYMENTS.key(name),
                 Kind.SCHEDULES.key(name),
@@ -62,18 +80,48 @@ final class BackupSelection {
         all.keys(Kind.REVISIONS).stream()
                 .filter(key -> key.startsWith(Kind.REVISIONS.key(name + "@")))
                 .forEach(keys::add);
-        Map<String, BackupState.Volume> volumes = new TreeMap<>();
-        membersOf(name, all.allVms()).forEach((vm, entry) -> {
+        Map<String, VmEntry> members = membersOf(name, all.allVms());
+        List<ResolvedSpec> specs = new ArrayList<>();
+        members.forEach((vm, entry) -> {
             keys.add(Kind.MEMORIES.key(vm));
-            Stream.of(entry.spec(), entry.first())
-                    .flatMap(spec -> SecretReferences.usesOf(spec).stream())
-                    .forEach(use ->
-                            keys.addAll(List.of(Kind.SECRETS.key(use.secret()), Kind.SECRET_VERSIONS.key(use.key()))));
-            entry.spec().extras().volumes().stream()
-                    .map(VolumeMount::name)
-                    .filter(all.volumes()::containsKey)
-                    .forEach(volume -> volumes.put(volume, asNew(all.volumes().get(volume))));
+            specs.add(entry.spec());
+            addSecrets(entry.first(), keys);
         });
+        List<String> warnings = new ArrayList<>();
+        Set<String> substitutes = new HashSet<>();
+        for (VmSpec vm : file.vms()) {
+            if (!members.containsKey(vm.name())) {
+                substituteOf(vm.name(), all)
+                        .ifPresentOrElse(
+                                snapshot -> {
+                                    substitutes.add(snapshot.getKey());
+                                    keys.add(Kind.SNAPSHOTS.key(snapshot.getKey()));
+                                    specs.add(snapshot.getValue().spec());
+                                },
+                                () -> warnings.add(
+                                        "VM " + vm.name() + " is not restored, because the backup lacks it"));
+            }
+        }
+        Map<String, BackupState.Volume> volumes = new TreeMap<>();
+        specs.forEach(spec -> addSecrets(spec, keys));
+        Set<String> mounted = Stream.concat(
+                        specs.stream().map(ResolvedSpec::extras),
+                        file.vms().stream()
+                                .filter(vm -> !members.containsKey(vm.name()))
+                                .map(VmSpec::extras))
+                .flatMap(extras -> extras.volumes().stream())
+                .map(VolumeMount::name)
+                .collect(Collectors.toSet());
+        mounted.stream()
+                .filter(all.volumes()::containsKey)
+                .forEach(volume -> volumes.put(volume, asNew(all.volumes().get(volume))));
+        Set<String> names = new HashSet<>(mounted);
+        names.addAll(members.keySet());
+        file.vms().forEach(vm -> names.add(vm.name()));
+        // The backup's warnings about other objects, and its names of snapshots, do not apply to this restore.
+        all.warnings().stream()
+                .filter(warning -> mentions(warning, names) && !mentions(warning, substitutes))
+                .forEach(warnings::add);
         // The current version of a secret may be newer than those that the VMs use.
         for (String secret : namesOf(Kind.SECRETS, all)) {
             if (keys.contains(Kind.SECRETS.key(secret))) {
@@ -83,12 +131,44 @@ final class BackupSelection {
         Map<String, String> entries = new TreeMap<>(all.entries());
         entries.keySet().retainAll(keys);
         return new BackupState(
-                entries,
-                volumes,
-                membersOf(name, all.vms()),
-                membersOf(name, all.stopped()),
-                all.keyId(),
-                all.warnings());
+                entries, volumes, membersOf(name, all.vms()), membersOf(name, all.stopped()), all.keyId(), warnings);
+    }
+
+    private static void addSecrets(ResolvedSpec vm, Set<String> keys) {
+        SecretReferences.usesOf(vm)
+                .forEach(use ->
+                        keys.addAll(List.of(Kind.SECRETS.key(use.secret()), Kind.SECRET_VERSIONS.key(use.key()))));
+    }
+
+    private static boolean mentions(String warning, Set<String> names) {
+        return Stream.of(warning.split("[\\s,:;()/]+", -1)).anyMatch(names::contains);
+    }
+
+    /** Returns the snapshot that stands for a VM whose entry the backup omits, such as one with a host directory. */
+    private static Optional<Map.Entry<String, SnapshotEntry>> substituteOf(String vm, BackupState all) {
+        return snapshotsOf(all).entrySet().stream()
+                .filter(snapshot -> snapshot.getValue().has(SnapshotEntry.BACKUP)
+                        && snapshot.getValue().spec().name().equals(vm))
+                .max(Comparator.comparing(snapshot -> snapshot.getValue().made()));
+    }
+
+    static Map<String, SnapshotEntry> snapshotsOf(BackupState backup) {
+        Map<String, SnapshotEntry> snapshots = new TreeMap<>();
+        namesOf(Kind.SNAPSHOTS, backup)
+                .forEach(name -> snapshots.put(
+                        name, Json.read(backup.entries().get(Kind.SNAPSHOTS.key(name)), SnapshotEntry.class)));
+        return snapshots;
+    }
+
+    private static BackupState withSnapshotWarnings(BackupState part) {
+        List<String> warnings = new ArrayList<>(part.warnings());
+        snapshotsOf(part)
+                .forEach(
+                        (name, snapshot) -> warnings.add(
+                                "VM " + snapshot.spec().name() + " is restored only as snapshot " + name + " of "
+                                        + snapshot.made()
+                                        + ", without any host directory. A deploy creates the VM with fresh disks and its restored volumes"));
+        return new BackupState(part.entries(), part.volumes(), part.vms(), part.stopped(), part.keyId(), warnings);
     }
 
     private static List<String> namesOf(Kind<?> kind, BackupState all) {

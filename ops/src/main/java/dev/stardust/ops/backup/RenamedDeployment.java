@@ -2,79 +2,163 @@ package dev.stardust.ops.backup;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.deployment.CloneOverrides;
 import dev.stardust.ops.input.Names;
+import dev.stardust.vm.catalog.CloneEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.Revision;
+import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.network.ClusterInterface;
+import dev.stardust.vm.spec.DeployOverrides;
 import dev.stardust.vm.spec.SharedMount;
+import dev.stardust.vm.spec.VmSpec;
 import dev.stardust.vm.spec.VolumeMount;
+import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.Iterator;
 import java.util.LinkedHashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Function;
 import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
- * Turns the backup of one deployment into a copy that can run beside the original. All of its VMs, volumes and networks
- * get the new name as their prefix, so the copy shares only the secrets. Has no side effects.
+ * Turns the backup of one deployment into a confined copy. Its VMs, volumes and networks get the names that a deploy of its
+ * file gives them, so the copy shares only the secrets. Has no side effects.
  */
 final class RenamedDeployment {
     private static final Pattern NAME = Pattern.compile("[a-z0-9-]{1,40}");
+    private static final int SNAPSHOT_STEM_CHARS = 28;
 
-    private final String oldPrefix;
+    private final String oldName;
     private final String name;
-    private final Set<String> warnings = new LinkedHashSet<>();
+    private final String oldPrefix;
+    private final StoredFile file;
 
-    private RenamedDeployment(String oldName, String name) {
-        this.oldPrefix = oldName + "-";
+    /** The entry of the copy's file for each VM of the original's file. */
+    private final Map<String, VmSpec> inFile = new HashMap<>();
+
+    private final Map<String, String> volumeNames = new HashMap<>();
+    private final Set<String> networks = new HashSet<>();
+
+    private RenamedDeployment(String oldName, String name, StoredFile original, DeployOverrides overrides) {
+        this.oldName = oldName;
         this.name = name;
+        oldPrefix = original.spec() == null ? oldName + "-" : original.spec().prefix();
+        file = original.overriding(overrides, "restore of " + oldName + " from a backup");
+        pair(original.vms(), file.vms());
     }
 
-    static BackupState of(BackupState original, String oldName, String name) {
+    /** @param confinement returns the options of the copy, for the original's file */
+    static BackupState of(
+            BackupState original,
+            String oldName,
+            String name,
+            StoredFile file,
+            Function<StoredFile, DeployOverrides> confinement) {
         if (!NAME.matcher(name).matches()) {
             throw new ClusterException(
                     ErrorCode.USAGE,
                     "invalid deployment name " + Names.printable(name)
                             + ": use 1 to 40 characters from a-z, 0-9 and -");
         }
-        return new RenamedDeployment(oldName, name).rename(original, oldName);
+        return new RenamedDeployment(oldName, name, file, confinement.apply(file)).rename(original);
     }
 
-    private BackupState rename(BackupState original, String oldName) {
-        // The revisions describe the original's VMs, so a rollback must not apply them to the copy.
-        Map<String, String> entries = new TreeMap<>();
-        original.keys(Kind.SECRETS, Kind.SECRET_VERSIONS)
-                .forEach(key -> entries.put(key, original.entries().get(key)));
-        entries.put(Kind.DEPLOYMENTS.key(name), original.entries().get(Kind.DEPLOYMENTS.key(oldName)));
-        Optional.ofNullable(original.entries().get(Kind.SCHEDULES.key(oldName)))
-                .filter(jobs -> !original.entries().containsKey(Kind.CLONES.key(oldName))) // A clone's jobs are off.
-                .ifPresent(value -> entries.put(Kind.SCHEDULES.key(name), value));
-        warnings.addAll(original.warnings());
-        if (!original.keys(Kind.MEMORIES).isEmpty()) {
-            warnings.add("the persistent memory of a copy starts empty");
-        }
+    /** File servers are sorted by name, so they are found through their clients. */
+    private void pair(List<VmSpec> original, List<VmSpec> copied) {
+        Map<String, VmSpec> byName = copied.stream().collect(Collectors.toMap(VmSpec::name, vm -> vm));
+        Iterator<VmSpec> copies =
+                copied.stream().filter(vm -> !vm.extras().fileServer()).iterator();
+        original.stream().filter(vm -> !vm.extras().fileServer()).forEach(vm -> {
+            VmSpec copy = copies.next();
+            inFile.put(vm.name(), copy);
+            for (int i = 0; i < vm.extras().volumes().size(); i++) {
+                volumeNames.put(
+                        vm.extras().volumes().get(i).name(),
+                        copy.extras().volumes().get(i).name());
+            }
+            for (int i = 0; i < vm.extras().shares().size(); i++) {
+                SharedMount share = copy.extras().shares().get(i);
+                volumeNames.put(vm.extras().shares().get(i).volume(), share.volume());
+                inFile.put(vm.extras().shares().get(i).server(), byName.get(share.server()));
+            }
+        });
+    }
+
+    private BackupState rename(BackupState original) {
+        Map<String, VmEntry> all = original.allVms();
+        Map<String, SnapshotEntry> snapshots = BackupSelection.snapshotsOf(original);
+        Stream.concat(
+                        all.values().stream().map(VmEntry::spec),
+                        snapshots.values().stream().map(SnapshotEntry::spec))
+                .forEach(this::nameImageVolumes);
         Map<String, BackupState.Volume> volumes = new TreeMap<>();
-        newNames(original.volumes().keySet(), VolumeMount::wrongName)
+        newNames(original.volumes().keySet(), this::volumeName, VolumeMount::wrongName)
                 .forEach((volume, old) -> volumes.put(volume, original.volumes().get(old)));
         Map<String, VmEntry> vms = new TreeMap<>();
         Map<String, VmEntry> stopped = new TreeMap<>();
-        Map<String, VmEntry> all = original.allVms();
-        newNames(all.keySet(), vm -> NAME.matcher(vm).matches() ? "" : "a VM's name has at most 40 characters")
-                .forEach((vm, old) -> (original.vms().containsKey(old) ? vms : stopped).put(vm, copy(all.get(old))));
-        return new BackupState(entries, volumes, vms, stopped, original.keyId(), List.copyOf(warnings));
+        newNames(
+                        all.keySet(),
+                        this::vmName,
+                        vm -> NAME.matcher(vm).matches() ? "" : "a VM's name has at most 40 characters")
+                .forEach((vm, old) -> {
+                    // A scheduled job that the backup has caught running would do the original's work again.
+                    boolean starts = original.vms().containsKey(old)
+                            && all.get(old).ruled().schedule() == null;
+                    (starts ? vms : stopped).put(vm, copy(all.get(old)));
+                });
+        Map<String, String> entries = new TreeMap<>();
+        original.keys(Kind.SECRETS, Kind.SECRET_VERSIONS)
+                .forEach(key -> entries.put(key, original.entries().get(key)));
+        snapshots.values().forEach(snapshot -> addSnapshot(snapshot, entries));
+        entries.put(Kind.DEPLOYMENTS.key(name), original.entries().get(Kind.DEPLOYMENTS.key(oldName)));
+        // The earlier revisions describe the original's VMs, so a rollback must not apply them to the copy.
+        entries.put(Kind.REVISIONS.key(Revision.name(name, 1)), Kind.REVISIONS.write(file.revision()));
+        entries.put(
+                Kind.CLONES.key(name),
+                Kind.CLONES.write(new CloneEntry(oldName, null, null, null, Set.of(), networks)));
+        List<String> warnings = new ArrayList<>(original.warnings());
+        warnings.add(CloneOverrides.confinementOf(name));
+        if (!original.keys(Kind.MEMORIES).isEmpty()) {
+            warnings.add("the persistent memory of a copy starts empty");
+        }
+        return new BackupState(entries, volumes, vms, stopped, original.keyId(), warnings);
+    }
+
+    /** The volumes that an image declares are not in the file. They are named after their VM. */
+    private void nameImageVolumes(ResolvedSpec vm) {
+        vm.extras().volumes().stream()
+                .filter(mount -> mount.name().equals(VolumeMount.nameFor(vm.name(), mount.path())))
+                .forEach(mount ->
+                        volumeNames.putIfAbsent(mount.name(), VolumeMount.nameFor(vmName(vm.name()), mount.path())));
+    }
+
+    private void addSnapshot(SnapshotEntry snapshot, Map<String, String> entries) {
+        ResolvedSpec vm = copy(snapshot.spec());
+        String stem = vm.name().substring(0, Math.min(vm.name().length(), SNAPSHOT_STEM_CHARS)) + "-backup";
+        String key = Kind.SNAPSHOTS.key(stem);
+        for (int n = 2; entries.containsKey(key); n++) {
+            key = Kind.SNAPSHOTS.key(stem + "-" + n);
+        }
+        entries.put(key, Kind.SNAPSHOTS.write(snapshot.toBuilder().spec(vm).build()));
     }
 
     /** Returns the old name for each new one. {@code problemOf} returns an empty text for a valid name. */
-    private Map<String, String> newNames(Collection<String> oldNames, UnaryOperator<String> problemOf) {
+    private static Map<String, String> newNames(
+            Collection<String> oldNames, UnaryOperator<String> newName, UnaryOperator<String> problemOf) {
         Map<String, String> names = new LinkedHashMap<>();
         for (String old : oldNames) {
-            String renamed = renamed(old);
+            String renamed = newName.apply(old);
             if (!problemOf.apply(renamed).isEmpty()) {
                 throw new ClusterException(
                         ErrorCode.USAGE,
@@ -92,6 +176,15 @@ final class RenamedDeployment {
         return names;
     }
 
+    private String vmName(String old) {
+        return inFile.containsKey(old) ? inFile.get(old).name() : renamed(old);
+    }
+
+    private String volumeName(String old) {
+        return volumeNames.getOrDefault(old, renamed(old));
+    }
+
+    /** Returns the new name of something that the file does not list. */
     private String renamed(String old) {
         return old == null ? null : name + "-" + (old.startsWith(oldPrefix) ? old.substring(oldPrefix.length()) : old);
     }
@@ -107,7 +200,10 @@ final class RenamedDeployment {
                                 : vm.rules().toBuilder()
                                         .with(renamed(vm.rules().with()))
                                         .build())
-                .replicaGroup(renamed(vm.replicaGroup()))
+                .replicaGroup(
+                        inFile.containsKey(vm.spec().name())
+                                ? inFile.get(vm.spec().name()).replicaGroup()
+                                : renamed(vm.replicaGroup()))
                 .at(null)
                 .revision(null)
                 .build();
@@ -115,15 +211,15 @@ final class RenamedDeployment {
 
     private ResolvedSpec copy(ResolvedSpec vm) {
         return vm.toBuilder()
-                .name(renamed(vm.name()))
+                .name(vmName(vm.name()))
                 .id(null)
                 .spread(vm.spread() == null ? null : vm.spread().replaceFirst("^[^/]*", name))
-                .networks(vm.networks().stream().map(this::copy).toList())
+                .networks(interfacesOf(vm))
                 .extras(vm.extras()
                         .withShares(vm.extras().shares().stream()
                                 .map(share -> new SharedMount(
-                                        renamed(share.volume()),
-                                        renamed(share.server()),
+                                        volumeName(share.volume()),
+                                        vmName(share.server()),
                                         share.path(),
                                         share.subpath(),
                                         share.readOnly(),
@@ -132,42 +228,35 @@ final class RenamedDeployment {
                 .build()
                 .withRegions(null)
                 .withVolumes(vm.extras().volumes().stream()
-                        .map(mount -> new VolumeMount(
-                                renamed(mount.name()),
-                                mount.path(),
-                                mount.readOnly(),
-                                mount.sizeMib(),
-                                mount.content(),
-                                null,
-                                mount.replicated(),
-                                mount.dedup(),
-                                mount.populate()))
+                        .map(mount ->
+                                mount.asWanted().named(volumeName(mount.name())).now(mount.content()))
                         .toList());
     }
 
-    private ResolvedSpec.Nic copy(ResolvedSpec.Nic nic) {
-        ClusterInterface cluster = nic.cluster();
-        if (!nic.ports().isEmpty() || (cluster != null && !cluster.ports().isEmpty())) {
-            warnings.add("the copy publishes no ports. To add them, deploy its file with --name " + name
-                    + " and --port. A deployment file needs 'prefix: true' for that");
-        }
-        return new ResolvedSpec.Nic(
-                nic.bridge(),
-                null,
-                nic.mtu(),
-                nic.limitMbits(),
-                List.of(),
-                null,
-                cluster == null ? null : copy(cluster));
+    /** Omits the interfaces with NAT or a bridge, through which the copy would reach the original. */
+    private List<ResolvedSpec.Nic> interfacesOf(ResolvedSpec vm) {
+        return vm.networks().stream()
+                .filter(nic -> nic.cluster() != null)
+                .map(nic -> {
+                    ClusterInterface cluster = Stream.ofNullable(inFile.get(vm.name()))
+                            .flatMap(entry -> entry.networks().stream())
+                            .map(VmSpec.Network::cluster)
+                            .findFirst()
+                            .orElseGet(() -> copy(nic.cluster()));
+                    networks.addAll(cluster.networks());
+                    return new ResolvedSpec.Nic(null, null, nic.mtu(), nic.limitMbits(), List.of(), null, cluster);
+                })
+                .toList();
     }
 
     private ClusterInterface copy(ClusterInterface cluster) {
-        Set<String> networks = newNames(
+        Set<String> joined = newNames(
                         cluster.networks(),
+                        this::renamed,
                         network -> ClusterInterface.NETWORK.matcher(network).matches()
                                 ? ""
                                 : "expected " + ClusterInterface.NETWORK_RULE)
                 .keySet();
-        return new ClusterInterface(List.copyOf(networks), cluster.names(), name + "-", List.of(), cluster.egress());
+        return new ClusterInterface(List.copyOf(joined), cluster.names(), name + "-", List.of(), List.of());
     }
 }

@@ -39,14 +39,23 @@ final class RestoreOrder {
     private final Map<String, Integer> stages = new HashMap<>();
     private final Function<String, Optional<VmView>> status;
 
-    /** @param status returns the status that a VM's host reports */
-    RestoreOrder(Map<String, VmEntry> vms, Function<String, Optional<VmView>> status) {
+    /**
+     * @param stopped the VMs that do not start
+     * @param status returns the status that a VM's host reports
+     */
+    RestoreOrder(Map<String, VmEntry> vms, Collection<VmEntry> stopped, Function<String, Optional<VmView>> status) {
         this.vms = vms;
         this.status = status;
         vms.values().stream()
                 .collect(Collectors.groupingBy(VmEntry::deployment))
                 .forEach((deployment, members) -> {
-                    orders.put(deployment, new StartOrder(members.stream().map(VmEntry::ruled)));
+                    orders.put(
+                            deployment,
+                            new StartOrder(
+                                    members.stream().map(VmEntry::ruled),
+                                    stopped.stream()
+                                            .filter(vm -> vm.deployment().equals(deployment))
+                                            .map(VmEntry::ruled)));
                     List<List<VmEntry>> sorted = orders.get(deployment).stages(members, VmEntry::ruled);
                     for (int stage = 0; stage < sorted.size(); stage++) {
                         for (VmEntry vm : sorted.get(stage)) {
@@ -81,13 +90,9 @@ final class RestoreOrder {
         return stages.get(vm.spec().name());
     }
 
-    private static boolean dependsOn(VmEntry vm, VmEntry other) {
-        Startup own = vm.ruled().startup();
-        Startup theirs = other.ruled().startup();
-        return own != null
-                && theirs != null
-                && other.deployment().equals(vm.deployment())
-                && own.dependsOn().containsKey(theirs.entry());
+    private boolean dependsOn(VmEntry vm, VmEntry other) {
+        return other.deployment().equals(vm.deployment())
+                && orders.get(vm.deployment()).waitsFor(vm.ruled(), other.ruled());
     }
 
     /**

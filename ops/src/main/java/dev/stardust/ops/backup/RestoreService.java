@@ -11,10 +11,13 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.RaftRegistry;
 import dev.stardust.cluster.security.keys.KeyEntries;
 import dev.stardust.ops.api.Job;
+import dev.stardust.ops.deployment.CloneOverrides;
 import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.resource.Buckets;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.spec.DeployOverrides;
 import java.io.IOException;
 import java.util.List;
 import java.util.function.Supplier;
@@ -72,7 +75,9 @@ public final class RestoreService {
         BackupStore store = new BackupStore(bucketTier.repository(source));
         BucketBackup whole = store.read(listed);
         Buckets.RestoreSelection only = request.only();
-        BackupState state = only == null ? BackupState.of(whole) : BackupSelection.of(BackupState.of(whole), only);
+        BackupState state = only == null
+                ? BackupState.of(whole)
+                : BackupSelection.of(BackupState.of(whole), only, file -> confinement(catalog, only, file, job));
         BucketBackup backup = only == null ? whole : state.toBackup();
         BackupRestorer restorer = restorers.create(source, state, only);
         if (!request.confirmed()) {
@@ -91,5 +96,12 @@ public final class RestoreService {
         }
         restorer.requireRunning();
         return result;
+    }
+
+    private static DeployOverrides confinement(
+            Catalog catalog, Buckets.RestoreSelection only, StoredFile file, Job job) {
+        Picture picture = catalog.current().toCompletableFuture().join();
+        return CloneOverrides.ofRestored(
+                picture, file.revision(), file.spec() != null, only.deployment(), only.name(), job.caller());
     }
 }

@@ -1,20 +1,30 @@
 package dev.stardust.ops.backup;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.ops.resource.Buckets.RestoreSelection;
+import dev.stardust.vm.catalog.CloneEntry;
+import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.Revision;
+import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.network.ClusterInterface;
-import dev.stardust.vm.network.PortForward;
-import dev.stardust.vm.spec.Extras;
-import dev.stardust.vm.spec.Rules;
-import dev.stardust.vm.spec.SharedMount;
+import dev.stardust.vm.network.PublishedPort;
+import dev.stardust.vm.spec.CloneSettings;
+import dev.stardust.vm.spec.DeployOverrides;
+import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.spec.VmSpec;
 import dev.stardust.vm.spec.VolumeMount;
+import java.time.Instant;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -22,67 +32,200 @@ import java.util.TreeMap;
 import org.junit.jupiter.api.Test;
 
 class RenamedDeploymentTest {
+    private static final CloneSettings CONFINED =
+            new CloneSettings(List.of("shop"), false, Map.of(8080, 20_000), Set.of(), CloneSettings.Restored.CONFINED);
+    private static final String SHOP =
+            """
+            name: shop
+            prefix: true
+            spread: true
+            vms:
+              - name: db
+                networks: [{type: cluster, name: shop-back, prefix: false}, {type: nat}]
+                volumes: [{name: shop-data, prefix: false, path: /data, size: 16MiB}]
+              - name: web
+                networks: [{type: cluster, name: front}]
+                aliases: [www]
+                ports: ["8080:80"]
+                placement: {with: db}
+                volumes: [{name: files, path: /files, size: 16MiB}]
+              - {name: mail, schedule: "* * * * *"}
+            """;
+
+    private final Map<String, String> entries = new TreeMap<>();
+    private final Map<String, VmEntry> vms = new TreeMap<>();
+    private final Map<String, BackupState.Volume> volumes = new TreeMap<>();
+    private final List<String> warnings = new ArrayList<>();
+
+    private void deploy(String file) {
+        entries.put(Kind.DEPLOYMENTS.key("shop"), "{}");
+        entries.put(
+                Kind.REVISIONS.key(Revision.name("shop", 7)),
+                Kind.REVISIONS.write(Revision.of("f", file, Map.of(), "", false, Set.of())));
+        for (VmSpec vm : DeploymentSpec.parse("f", file).vms()) {
+            vms.put(vm.name(), VmEntry.of(vm, resolved(vm).withId("1".repeat(32)), "shop", ""));
+            vm.extras()
+                    .volumes()
+                    .forEach(mount ->
+                            volumes.put(mount.name(), new BackupState.Volume(new VolumeEntry("h", 16, null), "ab")));
+        }
+    }
+
+    private static ResolvedSpec resolved(VmSpec vm) {
+        return ResolvedSpec.builder()
+                .name(vm.name())
+                .spread(vm.spread())
+                .boot(vm.boot())
+                .extras(vm.extras())
+                .networks(vm.networks().stream()
+                        .map(nic -> new ResolvedSpec.Nic(
+                                nic.bridge(), null, nic.mtu(), 0, nic.ports(), null, nic.cluster()))
+                        .toList())
+                .build();
+    }
+
+    private BackupState backup() {
+        return new BackupState(entries, volumes, vms, Map.of(), null, warnings);
+    }
+
+    private BackupState restoredAs(String name) {
+        return BackupSelection.of(
+                backup(),
+                new RestoreSelection(null, "shop", name),
+                file -> new DeployOverrides(name, null, null, CONFINED));
+    }
+
     @Test
-    void theCopySharesNoVolumeNetworkOrPortWithTheOriginal() {
-        BackupState copy = RenamedDeployment.of(backupOf("shop-db", "web"), "shop", "trial");
+    void theCopyIsConfinedAndADeployOfItsFileChangesNothing() {
+        deploy(SHOP);
+        BackupState copy = restoredAs("trial");
 
         assertEquals(Set.of("trial-db", "trial-web"), copy.vms().keySet());
-        assertEquals(Set.of(Kind.DEPLOYMENTS.key("trial")), copy.entries().keySet());
+        assertEquals(Set.of("trial-mail"), copy.stopped().keySet());
+        assertEquals(Set.of("trial-shop-data", "trial-files"), copy.volumes().keySet());
         VmEntry web = copy.vms().get("trial-web");
         assertEquals("trial", web.deployment());
         assertEquals("trial-db", web.ruled().with());
-        assertEquals("trial/web", web.spec().spread());
         assertNull(web.spec().id());
-        assertEquals("trial-data", web.spec().extras().volumes().get(0).name());
         assertEquals(
-                List.of(new SharedMount("trial-media", "trial-media-nfs", "/m", null, false, false)),
-                web.spec().extras().shares());
-        ClusterInterface network = new ClusterInterface(List.of("trial-back"), List.of("www"), "trial-", null, null);
+                new ClusterInterface(
+                        List.of("trial-front"),
+                        List.of("www", "shop-web"),
+                        "trial-",
+                        PublishedPort.parse("127.0.0.1:20000:80"),
+                        List.of()),
+                web.spec().clusterInterface().orElseThrow());
         assertEquals(
-                List.of(new ResolvedSpec.Nic(null, null, 1370, 0, null, null, network)),
-                web.spec().networks());
-        assertEquals("db", network.shortName("trial-db"));
-        assertTrue(copy.warnings().get(0).matches("the copy publishes no ports.*'prefix: true'.*"));
+                List.of("cluster:trial-shop-back"),
+                copy.vms().get("trial-db").spec().networks().stream()
+                        .map(ResolvedSpec.Nic::label)
+                        .toList());
+        assertEquals(
+                Set.of("trial-front", "trial-shop-back"),
+                Json.read(copy.entries().get(Kind.CLONES.key("trial")), CloneEntry.class)
+                        .networks());
+        assertEquals(1, copy.keys(Kind.REVISIONS).size());
+        for (VmSpec vm : StoredFile.of(copy, "trial").spec().vms()) {
+            assertEquals(resolved(vm), copy.allVms().get(vm.name()).spec());
+        }
+    }
+
+    @Test
+    void anUnconfinedCopyFollowsItsFileButKeepsItsVolumes() {
+        DeployOverrides options = new DeployOverrides("trial", Map.of(8080, 8081), null, CONFINED.unconfined());
+        List<VmSpec> file = DeploymentSpec.parse("f", SHOP, Map.of(), options).vms();
+
+        assertEquals("trial-shop-data", file.get(0).extras().volumes().get(0).name());
+        assertEquals(
+                List.of("cluster:shop-back", "nat"),
+                resolved(file.get(0)).networks().stream()
+                        .map(ResolvedSpec.Nic::label)
+                        .toList());
+        assertEquals(
+                new ClusterInterface(
+                        List.of("trial-front"), List.of("www"), "trial-", PublishedPort.parse("8081:80"), null),
+                file.get(1).networks().get(0).cluster());
+    }
+
+    @Test
+    void withoutAStoredFileTheCopyIsConfinedToo() {
+        deploy(SHOP);
+        entries.remove(Kind.REVISIONS.key(Revision.name("shop", 7)));
+        BackupState copy = restoredAs("trial");
+
+        assertEquals(
+                new ClusterInterface(List.of("trial-front"), List.of("www"), "trial-", List.of(), List.of()),
+                copy.vms().get("trial-web").spec().clusterInterface().orElseThrow());
+        assertEquals(
+                CONFINED, StoredFile.of(copy, "trial").revision().overrides().cloned());
+    }
+
+    @Test
+    void theWarningsDescribeOnlyThisRestore() {
+        deploy(SHOP);
+        vms.remove("shop-mail");
+        entries.put(
+                Kind.SNAPSHOTS.key("shop-db-backup"),
+                Kind.SNAPSHOTS.write(SnapshotEntry.builder()
+                        .spec(vms.remove("shop-db").spec())
+                        .made("today")
+                        .build()
+                        .marked(SnapshotEntry.BACKUP, true)));
+        warnings.addAll(List.of(
+                "VM shop-db mounts a host directory, so it is restored as snapshot shop-db-backup, without its rules",
+                "VM shop-web did not flush its file systems",
+                "VM other did not flush its file systems"));
+        BackupState copy = restoredAs("trial");
+
+        assertEquals(Set.of("trial-web"), copy.allVms().keySet());
+        assertEquals(Set.of("trial-shop-data", "trial-files"), copy.volumes().keySet());
+        ResolvedSpec saved =
+                BackupSelection.snapshotsOf(copy).get("trial-db-backup").spec();
+        assertEquals(
+                List.of("trial-shop-back"),
+                saved.clusterInterface().orElseThrow().networks());
+        assertEquals(
+                List.of("trial-shop-data"),
+                saved.extras().volumes().stream().map(VolumeMount::name).toList());
+        String text = String.join("\n", copy.warnings());
+        assertTrue(text.contains("VM shop-mail is not restored"), text);
+        assertTrue(text.contains("VM shop-web did not flush"), text);
+        assertTrue(text.contains("VM trial-db is restored only as snapshot trial-db-backup"), text);
+        assertFalse(text.contains("VM other") || text.contains("shop-db-backup"), text);
+        assertEquals(
+                Set.of("shop-db-backup"),
+                BackupSelection.snapshotsOf(restoredAs("shop")).keySet());
+    }
+
+    @Test
+    void theTimeToLiveOfAnOlderCloneFollowsFromItsFirstRevision() {
+        deploy(SHOP);
+        Instant made = Instant.parse(StoredFile.of(backup(), "shop").revision().made());
+        entries.put(
+                Kind.CLONES.key("shop"),
+                Kind.CLONES.write(
+                        new CloneEntry("s@1", made.plusSeconds(90).toString(), null, null, Set.of(), Set.of())));
+
+        assertEquals(Map.of("shop", 90L), new RestoredClones(restoredAs("shop")).ttlS());
+        assertEquals(Map.of(), new RestoredClones(restoredAs("trial")).ttlS());
+        assertFalse(new RestoredClones(restoredAs("shop")).hasRestoredCopy());
+        assertTrue(new RestoredClones(restoredAs("trial")).hasRestoredCopy());
     }
 
     @Test
     void namesThatCollideOrAreInvalidAreRefused() {
-        assertTrue(refusal("trial", "shop-db", "db").contains("would both become trial-db"));
-        assertTrue(refusal("t".repeat(38), "shop-db").contains("Choose a shorter name"));
-        assertTrue(refusal("Trial/1", "shop-db").contains("invalid deployment name"));
+        deploy("{name: shop, vms: [{name: db}, {name: shop-db}]}");
+        assertEquals(
+                Set.of("trial-db", "trial-shop-db"), restoredAs("trial").vms().keySet());
+        assertTrue(refusal("t".repeat(38)).contains("longer than 40 characters"));
+        assertTrue(refusal("Trial/1").contains("invalid deployment name"));
+
+        entries.remove(Kind.REVISIONS.key(Revision.name("shop", 7)));
+        assertTrue(refusal("trial").contains("would both become trial-db"));
+        assertTrue(refusal("t".repeat(38)).contains("Choose a shorter name"));
     }
 
-    private static String refusal(String name, String... vms) {
-        return assertThrows(ClusterException.class, () -> RenamedDeployment.of(backupOf(vms), "shop", name))
-                .getMessage();
-    }
-
-    private static BackupState backupOf(String... names) {
-        ClusterInterface network = new ClusterInterface(List.of("back"), List.of("www"), "shop-", null, null);
-        List<PortForward> ports = List.of(new PortForward(8080, 80));
-        Map<String, VmEntry> vms = new TreeMap<>();
-        for (String name : names) {
-            ResolvedSpec spec = ResolvedSpec.builder()
-                    .name(name)
-                    .id("1".repeat(32))
-                    .extras(Extras.builder()
-                            .build()
-                            .withShares(
-                                    List.of(new SharedMount("shop-media", "shop-media-nfs", "/m", null, false, false))))
-                    .spread("shop/" + name)
-                    .networks(List.of(
-                            new ResolvedSpec.Nic(null, "02:53:44:00:01:02", 1370, 0, ports, "10.0.0.2", network)))
-                    .build()
-                    .withVolumes(List.of(new VolumeMount("data", "/data", false, 16)));
-            vms.put(
-                    name,
-                    VmEntry.builder()
-                            .spec(spec)
-                            .deployment("shop")
-                            .rules(Rules.builder().with("shop-db").build())
-                            .build());
-        }
-        Map<String, String> entries = Map.of(Kind.DEPLOYMENTS.key("shop"), "{}", Kind.REVISIONS.key("shop@1"), "{}");
-        return new BackupState(entries, Map.of(), vms, Map.of(), null, List.of());
+    private String refusal(String name) {
+        return assertThrows(ClusterException.class, () -> restoredAs(name)).getMessage();
     }
 }

@@ -22,6 +22,7 @@ import org.junit.jupiter.api.Test;
 
 class RestoreOrderTest {
     private final Map<String, VmEntry> vms = new TreeMap<>();
+    private final List<VmEntry> stopped = new ArrayList<>();
     private final List<String> steps = new ArrayList<>();
 
     RestoreOrderTest() {
@@ -46,7 +47,7 @@ class RestoreOrderTest {
     }
 
     private Map<String, String> restore(String health) {
-        return new RestoreOrder(vms, vm -> {
+        return new RestoreOrder(vms, stopped, vm -> {
                     steps.add("check " + vm);
                     return Optional.of(new VmView(
                             vm,
@@ -96,6 +97,25 @@ class RestoreOrderTest {
     }
 
     @Test
+    void aVmInheritsTheDependenciesOfAFinishedJob() {
+        vms.clear();
+        add("shop", "db", Map.of());
+        add("shop", "migrate", Map.of("db", Condition.HEALTHY));
+        add("shop", "seed", Map.of("migrate", Condition.COMPLETED));
+        add("shop", "app", Map.of("seed", Condition.COMPLETED));
+        add("shop", "report", Map.of("app", Condition.HEALTHY));
+        List.of("migrate", "seed", "report").forEach(job -> stopped.add(vms.remove("shop-" + job)));
+
+        assertEquals(Map.of(), restore("healthy"));
+        assertEquals(
+                List.of("start shop-db", "check shop-db", "start shop-app"),
+                steps.stream().distinct().toList());
+        assertEquals(
+                "it was not started, because it depends on shop-db",
+                restore("unhealthy").get("shop-app"));
+    }
+
+    @Test
     void reportsOnlyAServiceThatHasCrashedAndStaysDown() {
         VmEntry web = vms.get("blog-web");
         vms.put(
@@ -113,6 +133,7 @@ class RestoreOrderTest {
     private Map<String, String> crashed(int exitCode, boolean restarts) {
         return new RestoreOrder(
                         vms,
+                        stopped,
                         vm -> Optional.of(new VmView(
                                 vm, "stopped", "why", 1, 0, "", 0, "", null, exitCode, restarts, 0, null, null, null,
                                 null)))

@@ -58,14 +58,10 @@ public record Deploy(
         this(deployment, packedVms, options, null, replyTo);
     }
 
-    /** Creates the request that adds a VM from a backup. Unless {@code starts} is set, it needs {@link HostEntry#BACKUP_LEVEL}. */
-    public static Deploy ofRestored(VmEntry vm, boolean starts, ActorRef<Scheduler.Decided> replyTo) {
+    /** Creates the request that adds a VM from a backup. With a cause, the VM stays stopped, which needs {@link HostEntry#BACKUP_LEVEL}. */
+    public static Deploy ofRestored(VmEntry vm, StopCause stopped, ActorRef<Scheduler.Decided> replyTo) {
         return new Deploy(
-                "",
-                CompressedVmList.of(List.of(vm)),
-                new DeployOptions(false, Set.of(), true),
-                starts ? null : StopCause.RESTORED,
-                replyTo);
+                "", CompressedVmList.of(List.of(vm)), new DeployOptions(false, Set.of(), true), stopped, replyTo);
     }
 
     /**

@@ -19,6 +19,7 @@ import dev.stardust.vm.actor.StopCause;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.CloneEntry;
 import dev.stardust.vm.catalog.GuardEntry;
 import dev.stardust.vm.catalog.HostState;
 import dev.stardust.vm.catalog.Kind;
@@ -139,7 +140,11 @@ final class RolloutRequests {
                                         step.vm(),
                                         step.entry().spec(),
                                         step.place().epoch(),
-                                        StopCause.SCHEDULED,
+                                        CloneEntry.isConfined(
+                                                        catalog.now(),
+                                                        step.entry().deployment())
+                                                ? StopCause.JOB_OF_CLONE
+                                                : StopCause.SCHEDULED,
                                         told)));
     }
 

@@ -33,7 +33,8 @@ public record StopCause(Kind kind, String text) {
     public static final StopCause IDLE_CLONE = new StopCause(Kind.REQUEST, "its deployment is idle");
 
     /** Internal: not part of the supported API. */
-    public static final StopCause JOB_OF_CLONE = new StopCause(Kind.UNWANTED, "scheduled jobs do not run in a clone");
+    public static final StopCause JOB_OF_CLONE =
+            new StopCause(Kind.UNWANTED, "scheduled jobs do not run in a clone or a confined copy");
 
     /** A sleep that must not cut connections. Internal: not part of the supported API. */
     public static final StopCause ASLEEP_BEFORE_SNAPSHOT =

@@ -417,7 +417,8 @@ final class ClusterAdminCommands {
         @Option(
                 names = "--as",
                 paramLabel = "NAME",
-                description = "Restore the volume or the deployment under this name (default: its own).")
+                description =
+                        "Restore the volume or the deployment under this name (default: its own). A renamed deployment is confined like a clone, until 'deploy --unconfined'.")
         private String newName;
 
         @Option(

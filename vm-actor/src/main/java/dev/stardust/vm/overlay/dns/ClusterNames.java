@@ -7,6 +7,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -23,10 +24,11 @@ final class ClusterNames {
     private final Map<String, NetworkMember> byReverseName = new HashMap<>();
     private final Map<String, NetworkMember> clients = new HashMap<>();
 
-    /** For each network of a clone or a confined copy, its name without the copy's prefix. */
-    private final Map<String, String> copiedNetworks = new HashMap<>();
+    /** For each network of a clone or a confined copy, the names of all that copy's networks without its prefix. */
+    private final Map<String, Set<String>> copiedNetworks = new HashMap<>();
 
     ClusterNames(Zone zone) {
+        Map<String, Set<String>> byCopy = new HashMap<>();
         for (Zone.Entry entry : zone.entries()) {
             NetworkMember member = entry.member();
             member.settings().namesOf(member.vm()).forEach(name -> byName.computeIfAbsent(
@@ -34,10 +36,11 @@ final class ClusterNames {
                     .add(member));
             byReverseName.put(reverseName(member.address()), member);
             if (member.inCopy()) {
-                member.settings()
-                        .networks()
-                        .forEach(network ->
-                                copiedNetworks.put(network, member.settings().shortName(network)));
+                Set<String> plain = byCopy.computeIfAbsent(member.deployment(), copy -> new HashSet<>());
+                for (String network : member.settings().networks()) {
+                    plain.add(member.settings().shortName(network));
+                    copiedNetworks.put(network, plain);
+                }
             }
             if (entry.local()) {
                 clients.put(member.addressText(), member);
@@ -102,11 +105,9 @@ final class ClusterNames {
 
     /** A client of the original must not reach the copy, even while the original lacks the name. */
     private boolean hasOriginalOf(String network, List<String> networks) {
-        String plain = copiedNetworks.get(network);
-        return plain != null
-                && networks.stream()
-                        .anyMatch(other -> !copiedNetworks.containsKey(other)
-                                && (other.equals(plain) || other.endsWith("-" + plain)));
+        return copiedNetworks.getOrDefault(network, Set.of()).stream().anyMatch(plain -> networks.stream()
+                .anyMatch(other ->
+                        !copiedNetworks.containsKey(other) && (other.equals(plain) || other.endsWith("-" + plain))));
     }
 
     /** A deployment counts with all its replicas, because an update may be moving them to another network. */

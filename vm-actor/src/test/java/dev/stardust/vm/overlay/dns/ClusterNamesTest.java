@@ -61,6 +61,7 @@ class ClusterNamesTest {
 
         assertEquals("", ask(client("trial-default", "shop-default"), "web"));
         assertEquals("", ask(client("trial-edge", "edge"), "shop-web"));
+        assertEquals("", ask(client("trial-default", "edge"), "web"));
         assertEquals("trial-web", ask(client("tools", "trial-default"), "web"));
     }
 

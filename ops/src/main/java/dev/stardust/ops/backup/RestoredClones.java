@@ -1,0 +1,90 @@
+package dev.stardust.ops.backup;
+
+import dev.stardust.cluster.registry.Change;
+import dev.stardust.vm.catalog.CloneEntry;
+import dev.stardust.vm.catalog.Json;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.NetworkMember;
+import dev.stardust.vm.catalog.Picture;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.TreeMap;
+
+/** The clones and restored copies in a backup. Has no side effects. */
+record RestoredClones(BackupState backup) {
+    /** For a clone of 0.4 whose history does not show its time to live. */
+    private static final Duration USUAL_TTL = Duration.ofDays(1);
+
+    private Map<String, CloneEntry> all() {
+        Map<String, CloneEntry> all = new TreeMap<>();
+        backup.keys(Kind.CLONES)
+                .forEach(key -> all.put(
+                        key.substring(Kind.CLONES.key("").length()),
+                        Json.read(backup.entries().get(key), CloneEntry.class)));
+        return all;
+    }
+
+    boolean hasRestoredCopy() {
+        return all().keySet().stream()
+                .flatMap(name -> StoredFile.history(backup, name).stream())
+                .map(revision -> revision.overridesOrNone().cloned())
+                .anyMatch(settings -> settings != null && settings.restored() != null);
+    }
+
+    /** Returns the time to live in seconds of each clone that expires. */
+    Map<String, Long> ttlS() {
+        Map<String, Long> seconds = new TreeMap<>();
+        all().forEach((name, entry) -> {
+            if (entry.expires() != null) {
+                seconds.put(
+                        name,
+                        entry.ttlS() != null
+                                ? entry.ttlS()
+                                : sinceFirstRevision(name, entry).toSeconds());
+            }
+        });
+        return seconds;
+    }
+
+    private Duration sinceFirstRevision(String name, CloneEntry entry) {
+        return StoredFile.history(backup, name).stream()
+                .findFirst()
+                .map(first -> Duration.between(Instant.parse(first.made()), Instant.parse(entry.expires())))
+                .filter(ttl -> ttl.toSeconds() > 0)
+                .orElse(USUAL_TTL);
+    }
+
+    List<String> warnings() {
+        return ttlS().entrySet().stream()
+                .map(clone ->
+                        "the --ttl of clone " + clone.getKey() + " starts again: the clone is removed with its volumes "
+                                + clone.getValue() + " s after the restore")
+                .toList();
+    }
+
+    /** Returns the transaction that starts a clone's time to live again. */
+    static Change<Void> renewal(Picture picture, String clone, long ttlS) {
+        return new Change<>(
+                List.of(picture.unchanged(Kind.CLONES, clone)),
+                picture.find(Kind.CLONES, clone).stream()
+                        .map(entry -> Kind.CLONES.put(clone, entry.expiringIn(ttlS)))
+                        .toList(),
+                null);
+    }
+
+    /** Returns a VM of the cluster that is on a network of one of these deployments. */
+    Optional<String> neighbour(Picture picture) {
+        List<String> networks = all().values().stream()
+                .flatMap(entry -> entry.networks().stream())
+                .toList();
+        return NetworkMember.all(picture).stream()
+                .filter(member ->
+                        !Collections.disjoint(networks, member.settings().networks()))
+                .map(NetworkMember::vm)
+                .findFirst();
+    }
+}
