@@ -74,10 +74,9 @@ class SecureClusterTest {
                             Instant.now().plusSeconds(60))
                     .text();
             Operator there = operator.at("node-3");
-            there.type(join).refused(6, "--token");
             there.type(join + " --token " + expired).refused(6, "expired");
             there.type(join + " --token " + foreign).refused(6, "different cluster");
-            there.out(join + " --token " + operator.out("cluster token").strip());
+            there.out(join); // On one machine, the API token is enough.
             operator.out("run --name gone --memory 32MiB --host node-3 --restart always --args rate_mibs=0");
             operator.out("cluster backup " + folder.resolve("backup"));
             operator.out("rm --force gone");

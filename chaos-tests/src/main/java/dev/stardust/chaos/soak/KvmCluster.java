@@ -228,6 +228,7 @@ final class KvmCluster implements AutoCloseable {
                         DaxImage.write(directory, 2).toString());
             } else if (layout.isPair()) {
                 cli("cluster secure");
+                cli("cluster set network-encryption on"); // Nodes on one machine use WireGuard only on request.
                 cli("cluster set rebalance off"); // Its migrations would collide with those of a step.
             }
             if (layout == Layout.DATABASE) {

@@ -122,6 +122,8 @@ class ReadmeTest {
         type(shell, "./stardust doctor --boot-timeout 3m");
         assertTrue(outputOf("./stardust doctor").matches("(?s).*ok +boot-qemu.*"), shell::shown);
         type(shell, "! ./stardust ps -a | grep doctor-");
+        type(shell, "./stardust cluster status | grep 'with TLS'");
+        type(shell, "test $(stat -c %a $STARDUST_DATA) = 700");
     }
 
     private ManualShell startShell() throws IOException {

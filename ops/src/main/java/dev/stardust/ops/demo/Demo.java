@@ -109,7 +109,7 @@ public final class Demo {
         for (int n = 1; n <= NODES; n++) {
             cluster.add(n, portBase);
         }
-        cluster.form(START_TIMEOUT_MS);
+        cluster.formWithTls(START_TIMEOUT_MS);
         ApiClient api = cluster.client(cluster.members().get(0));
         for (JsonNode host : api.get("/nodes")) {
             steps.print(host.path("name").asText() + "  " + host.path("state").asText() + "  "

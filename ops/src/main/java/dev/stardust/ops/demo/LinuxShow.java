@@ -102,7 +102,7 @@ public final class LinuxShow {
     private void start() throws IOException {
         steps.begin("Linux: starting three nodes with " + network.description + " in a network namespace of their own");
         network.create();
-        cluster.form(START_TIMEOUT_MS);
+        cluster.formWithTls(START_TIMEOUT_MS);
         if (network == DemoNetwork.CLUSTER) {
             api.post("/settings/network-subnet", Map.of("value", DemoNetwork.SUBNET));
         }

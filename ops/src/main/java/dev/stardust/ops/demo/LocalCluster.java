@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.BooleanSupplier;
 import java.util.function.UnaryOperator;
+import java.util.stream.Stream;
 
 /**
  * A cluster of real node processes on this machine, each with its own ports and data directory. Used by the demo and
@@ -66,7 +67,8 @@ public class LocalCluster implements AutoCloseable {
 
     /** Creates a cluster whose nodes are started with these options. */
     public LocalCluster(Path folder, List<String> options) throws IOException {
-        this.options = List.copyOf(options);
+        // The flag only permits plain text. formWithTls still gets a cluster that refuses it.
+        this.options = Stream.concat(Stream.of("--insecure"), options.stream()).toList();
         this.folder = folder.toRealPath();
         this.tokenFile = this.folder.resolve("token");
         TokenFile.loadOrCreate(tokenFile);
@@ -152,7 +154,7 @@ public class LocalCluster implements AutoCloseable {
         }
     }
 
-    /** Starts all nodes and forms a cluster: the first node creates it and the others join. */
+    /** Starts all nodes and forms a cluster without TLS: the first node creates it and the others join. */
     public void form(int timeoutMs) throws IOException {
         form(timeoutMs, false);
     }

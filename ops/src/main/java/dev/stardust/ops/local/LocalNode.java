@@ -1,17 +1,17 @@
 package dev.stardust.ops.local;
 
+import dev.stardust.ops.launch.DataDirectory;
 import dev.stardust.ops.launch.NodeProcess;
 import dev.stardust.ops.member.SharedFolder;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.UnaryOperator;
 
 /**
- * A node that runs as a background process on this machine, without TLS.
+ * A node that runs as a background process on this machine.
  *
  * <p>Internal: not part of the supported API.
  *
@@ -39,15 +39,14 @@ public record LocalNode(String name, String address, int portBase, Path data) {
                 "--port-base",
                 Integer.toString(portBase),
                 "--token-file",
-                tokenFile.toString(),
-                "--insecure"));
+                tokenFile.toString()));
         arguments.addAll(options);
         return arguments;
     }
 
     /** Starts the node's process. Its output goes to {@code node.log} in the data directory. */
     public Process start(Path tokenFile, List<String> options, UnaryOperator<List<String>> wrap) throws IOException {
-        Files.createDirectories(data);
+        DataDirectory.create(data);
         ProcessBuilder node = NodeProcess.builder(arguments(tokenFile, options));
         List<String> command = new ArrayList<>(wrap.apply(node.command()));
         // Give the node its own session, like a service. The kernel divides CPU time by session, and each worker has

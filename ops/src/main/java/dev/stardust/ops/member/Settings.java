@@ -46,7 +46,7 @@ import java.util.stream.Stream;
  * @param trustedOnly whether to reject bundles that are not signed by a trusted key
  * @param lazyFromBytes the size from which saved memory and bundles are loaded lazily
  * @param copyMibs the bandwidth limit for re-replicating chunks, in MiB/s; 0 disables re-replication
- * @param insecure whether other hosts may connect without TLS
+ * @param insecure whether a new cluster uses plain text, and other machines may connect without TLS
  * @param storage the storage options that are set, by flag; internal
  * @param bandwidthMibs the limit for sending migrations, replicas and backups together, in MiB/s; 0 for none
  */
@@ -382,7 +382,7 @@ public record Settings(
 
     /**
      * Returns whether the node may only be in a cluster that uses TLS. Without TLS, anyone who can reach its ports has
-     * full access.
+     * full access. A node on loopback may still run in, or join, an existing cluster without TLS.
      */
     public boolean needsTls() {
         return !insecure && !address(bind).isLoopbackAddress();

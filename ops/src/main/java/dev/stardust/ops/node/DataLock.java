@@ -2,13 +2,13 @@ package dev.stardust.ops.node;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.launch.DataDirectory;
 import dev.stardust.vm.layout.DataLayout;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;
 import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.AccessDeniedException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 
@@ -23,11 +23,11 @@ final class DataLock implements AutoCloseable {
         this.channel = channel;
     }
 
-    /** Creates the data directory if necessary, and locks it. */
+    /** Creates the data directory if necessary, locks it, and closes it to other users. */
     static DataLock take(Path data) throws IOException {
         FileChannel channel;
         try {
-            Files.createDirectories(data);
+            DataDirectory.create(data);
             channel = FileChannel.open(DataLayout.lock(data), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
         } catch (AccessDeniedException e) {
             throw new ClusterException(
@@ -48,6 +48,12 @@ final class DataLock implements AutoCloseable {
                     ErrorCode.CONFLICT,
                     "another node is using the data directory " + data
                             + ": stop it ('stardust node inspect' shows its pid), or choose another directory with --data");
+        }
+        try {
+            DataDirectory.restrict(data);
+        } catch (IOException | RuntimeException e) {
+            channel.close();
+            throw e;
         }
         return new DataLock(channel);
     }

@@ -80,7 +80,7 @@ public final class EmbeddedNode implements AutoCloseable {
 
     /** Joins the cluster of another embedded node. */
     public CompletionStage<Nodes.Made> join(EmbeddedNode member) {
-        return service.join(JoinClient.of(member.service));
+        return service.join(member.service);
     }
 
     @Override

@@ -8,11 +8,15 @@ import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.security.JoinToken;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.resource.Clusters;
+import dev.stardust.ops.resource.Nodes;
+import dev.stardust.ops.setup.HostAddresses;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.JoinTokenEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.UnknownHostException;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -25,6 +29,7 @@ import java.util.stream.Stream;
 /** Creates join tokens, and exchanges them for the cluster's credentials. Calls block. */
 record JoinTokens(ClusterSession session, NodeKeys keys, KeySync sync) {
     private static final int DEFAULT_LIFE_S = 3_600;
+    private static final int OWN_USE_LIFE_S = 300;
     private static final int MAX_LIFE_S = 30 * 86_400;
     private static final int MAX_USES = 500;
     private static final int MAX_STORED = 1_000;
@@ -150,9 +155,55 @@ record JoinTokens(ClusterSession session, NodeKeys keys, KeySync sync) {
     /** Exchanges a join token for the cluster's credentials. The token is only sent to a node that proves to have its CA. */
     void fetch(String member, String token) throws IOException {
         JoinToken read = JoinToken.parse(token);
-        Clusters.Token request = new Clusters.Token(read.text(), keys.hostKey().fingerprint());
-        Clusters.Keys given =
-                JoinClient.relayingErrors(() -> new ApiClient(member, "", read.trust()).ask(Clusters.ENROL, request));
+        enrolAt(JoinClient.at(new ApiClient(member, "", read.trust())), read.text());
+    }
+
+    /**
+     * Obtains the credentials of a cluster with TLS through the API token, if the member is on this machine. Does nothing
+     * for a cluster without TLS.
+     *
+     * @param insecure whether the API token may later travel to another machine in plain text
+     */
+    void fetchWithApiToken(String member, boolean insecure) throws IOException {
+        if (isOnAnotherMachine(member)) {
+            if (!insecure) {
+                throw new ClusterException(
+                        ErrorCode.REFUSED,
+                        "cannot join " + member
+                                + " without --token: the API token would cross the network in plain text."
+                                + " Run 'stardust cluster token' on a member to get a join token. For a cluster without"
+                                + " TLS, start this node with --insecure");
+            }
+            return;
+        }
+        JoinClient sponsor = JoinClient.at(keys.client(member));
+        Nodes.Cluster cluster = sponsor.cluster();
+        if (Boolean.TRUE.equals(cluster.tls()) && cluster.switching() == null) {
+            fetch(member, tokenFrom(sponsor));
+        }
+    }
+
+    /** Obtains the cluster's credentials from a member in this process. */
+    void fetchFrom(JoinClient sponsor) throws IOException {
+        enrolAt(sponsor, tokenFrom(sponsor));
+    }
+
+    private static String tokenFrom(JoinClient sponsor) {
+        return sponsor.ask(Clusters.TOKEN, new Clusters.Lifetime(OWN_USE_LIFE_S))
+                .token();
+    }
+
+    private static boolean isOnAnotherMachine(String member) throws IOException {
+        try {
+            return !HostAddresses.isOwn(InetAddress.getByName(member.replaceFirst(":[0-9]*$", "")));
+        } catch (UnknownHostException e) {
+            return false; // The request fails before it sends anything, and explains why.
+        }
+    }
+
+    private void enrolAt(JoinClient sponsor, String token) throws IOException {
+        Clusters.Keys given = sponsor.ask(
+                Clusters.ENROL, new Clusters.Token(token, keys.hostKey().fingerprint()));
         keys.admitted.clear();
         keys.admitted.update(given.admitted());
         keys.adopt(Authority.parse(given.authority()));

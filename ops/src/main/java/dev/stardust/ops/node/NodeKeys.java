@@ -15,6 +15,7 @@ import dev.stardust.ops.member.Settings;
 import dev.stardust.vm.catalog.CredentialsEntry;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -51,6 +52,9 @@ final class NodeKeys {
     private final Settings settings;
     private HostKey hostKey;
     private volatile long serial;
+
+    /** Whether this node has created the certificate next to the token file, which other nodes may share. */
+    private volatile boolean createdCopy;
 
     /** Valid besides {@link #token} while the token file is being replaced. */
     private volatile String nextToken;
@@ -231,8 +235,14 @@ final class NodeKeys {
     }
 
     private void store(Authority authority) throws IOException {
-        for (Path file : certificateFiles()) {
-            TokenFile.replaceForClients(file, authority.publicText());
+        Path copy = settings.tokenFile().resolveSibling(TokenFile.AUTHORITY);
+        createdCopy = credentials == null ? Files.notExists(copy) : createdCopy;
+        TokenFile.replaceForClients(settings.data().resolve(TokenFile.AUTHORITY), authority.publicText());
+        try {
+            TokenFile.replaceForClients(copy, authority.publicText());
+        } catch (FileSystemException e) {
+            // A token may come from a read-only directory. Clients on this machine do not need the certificate.
+            LOG.warn("cannot write the CA certificate next to the token file, to {}: {}", copy, e.toString());
         }
         TokenFile.replace(settings.data().resolve(KEY_FILE), authority.secretText());
     }
@@ -256,7 +266,9 @@ final class NodeKeys {
             credentials = null;
             Files.deleteIfExists(settings.data().resolve(KEY_FILE));
             Files.deleteIfExists(settings.data().resolve(TokenFile.AUTHORITY));
-            Files.deleteIfExists(settings.tokenFile().resolveSibling(TokenFile.AUTHORITY));
+            if (createdCopy) {
+                Files.deleteIfExists(settings.tokenFile().resolveSibling(TokenFile.AUTHORITY));
+            }
         }
     }
 

@@ -250,7 +250,7 @@ final class NodeService implements AutoCloseable {
     private CompletionStage<Made> init(boolean secure) {
         return enterCluster(() -> {
             String uuid = UUID.randomUUID().toString();
-            if (secure || settings.needsTls()) {
+            if (secure || !settings.insecure()) {
                 keys.adopt(Authority.make(uuid, Instant.now()));
             }
             session.createCluster(session.identityIn(uuid, 0), List.of());
@@ -262,15 +262,23 @@ final class NodeService implements AutoCloseable {
         return enterCluster(() -> {
             if (request.token() != null) {
                 joinTokens.fetch(request.member(), request.token());
+            } else if (keys.credentials() == null) {
+                joinTokens.fetchWithApiToken(request.member(), settings.insecure());
             }
             keys.requireSafe();
             return enter(JoinClient.at(keys.client(request.member())));
         });
     }
 
-    /** Joins the cluster of a member. */
-    CompletionStage<Made> join(JoinClient sponsor) {
-        return enterCluster(() -> enter(sponsor));
+    /** Joins the cluster of a member in this process. */
+    CompletionStage<Made> join(NodeService member) {
+        return enterCluster(() -> {
+            JoinClient sponsor = JoinClient.of(member);
+            if (member.keys.credentials() != null) {
+                joinTokens.fetchFrom(sponsor);
+            }
+            return enter(sponsor);
+        });
     }
 
     private String enter(JoinClient sponsor) throws IOException, InterruptedException {

@@ -65,7 +65,7 @@ final class TlsSwitch {
                 : Picture.of(session.state());
         picture.requireUpgraded();
         if (keys.credentials() == null) {
-            requireNotBegun(picture);
+            requireNotBegun(picture, session.identity().hostId());
         }
         participants.clear();
         responding(peers.others(picture)).forEach(peer -> participants.add(peer.host()));
@@ -129,7 +129,7 @@ final class TlsSwitch {
     private void claim() {
         session.catalog()
                 .change("securing the cluster", now -> {
-                    requireNotBegun(now);
+                    requireNotBegun(now, session.identity().hostId());
                     return new Change<>(
                             List.of(now.unchanged(Kind.SETTINGS, Kind.SECURED_BY)),
                             List.of(Kind.SETTINGS.put(
@@ -141,12 +141,12 @@ final class TlsSwitch {
     }
 
     /** Rejects a second switch from another host: hosts with different CAs could never communicate again. */
-    private void requireNotBegun(Picture now) {
+    static void requireNotBegun(Picture now, String self) {
         Stream.concat(
                         now.hosts().keySet().stream()
                                 .filter(host -> now.hosts().get(host).tlsStage() != TlsStage.PLAIN),
                         now.find(Kind.SETTINGS, Kind.SECURED_BY).filter(now.hosts()::containsKey).stream())
-                .filter(host -> !host.equals(session.identity().hostId()))
+                .filter(host -> !host.equals(self))
                 .min(Comparator.comparing(host -> !now.living().contains(host)))
                 .ifPresent(host -> {
                     throw new ClusterException(

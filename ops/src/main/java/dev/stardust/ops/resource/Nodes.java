@@ -20,8 +20,8 @@ public final class Nodes {
                     "/cluster/init",
                     Void.class,
                     Made.class,
-                    "Create a cluster with this node as its only member. TLS is enabled with ?secure=true, or"
-                            + " if the node listens on a non-loopback address without --insecure.")
+                    "Create a cluster with this node as its only member. It uses TLS, unless the node was started"
+                            + " with --insecure and ?secure=true is not set.")
             .withFlag("secure")
             .withoutGcHold();
     public static final Operation<Join, Made> JOIN = Operation.post(

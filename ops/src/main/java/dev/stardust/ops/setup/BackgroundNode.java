@@ -5,6 +5,7 @@ import dev.stardust.chunk.file.ProcessUser;
 import dev.stardust.cluster.file.AtomicWrite;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.hypervisor.libc.OwnerOnly;
+import dev.stardust.ops.launch.DataDirectory;
 import dev.stardust.ops.launch.NodeAddressFile;
 import dev.stardust.ops.launch.NodeProcess;
 import dev.stardust.ops.local.FreePorts;
@@ -80,7 +81,7 @@ public final class BackgroundNode {
         FileChannel channel;
         try {
             channel = FileChannel.open(
-                    Files.createDirectories(data).resolve("up.lock"),
+                    DataDirectory.create(data).resolve("up.lock"),
                     Set.of(StandardOpenOption.CREATE, StandardOpenOption.WRITE),
                     OwnerOnly.file());
         } catch (FileSystemException e) {

@@ -3,6 +3,8 @@ package dev.stardust.ops.setup;
 import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.security.Trust;
 import dev.stardust.hypervisor.libc.OwnerOnly;
+import dev.stardust.ops.launch.DataDirectory;
+import dev.stardust.ops.launch.ServiceGroup;
 import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.resource.Checks.Finding;
 import dev.stardust.vm.cleanup.Leftovers;
@@ -84,6 +86,12 @@ final class DataChecks {
                     "user " + user + " cannot write to the data directory " + data,
                     "export STARDUST_DATA=\"$HOME/stardust-data\" && stardust up"));
         }
+        if (Files.exists(DataLayout.identity(data)) && DataDirectory.isExposed(data)) {
+            findings.add(Finding.error(
+                    "permissions",
+                    "other users can read the data directory " + data,
+                    "sudo chmod " + (ServiceGroup.owns(data) ? "o= " : "go= ") + ShellText.quote(data)));
+        }
         if (Files.exists(token) && TokenFile.isExposed(token)) {
             findings.add(exposed(token));
         }
@@ -97,7 +105,7 @@ final class DataChecks {
                     "sudo mount --mkdir -t tmpfs -o mode=1777 tmpfs " + sharedMemory));
         }
         if (findings.isEmpty()) {
-            findings.add(Finding.ok("permissions", "the node can write its data, and its secrets are private"));
+            findings.add(Finding.ok("permissions", "the node can write its data, and other users cannot read it"));
         }
         return findings;
     }

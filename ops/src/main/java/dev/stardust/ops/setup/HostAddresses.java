@@ -17,6 +17,13 @@ public final class HostAddresses {
 
     private HostAddresses() {}
 
+    /** Returns whether connections to an address stay on this machine. */
+    public static boolean isOwn(InetAddress address) throws IOException {
+        return address.isLoopbackAddress()
+                || address.isAnyLocalAddress()
+                || NetworkInterface.getByInetAddress(address) != null;
+    }
+
     /** Returns the source address of this machine's connections to a host. */
     public static InetAddress towards(InetAddress host) throws IOException {
         try (DatagramChannel channel = DatagramChannel.open()) {

@@ -41,6 +41,11 @@ public final class ClusterChecks {
                                         + cluster.leader()));
         if (cluster.switching() != null) {
             findings.add(Finding.warning("certificates", "the switch to TLS is unfinished", "stardust cluster secure"));
+        } else if (Boolean.FALSE.equals(cluster.tls())) {
+            findings.add(Finding.warning(
+                    "certificates",
+                    "the cluster does not use TLS, so everyone who can reach its ports controls it, including all users of its hosts",
+                    "stardust cluster secure  # VMs keep running"));
         }
         findings.add(copies(cluster));
         if (cluster.cpuDifference() != null) {

@@ -14,12 +14,14 @@ import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RaftRegistry;
 import dev.stardust.cluster.registry.RaftSettings;
+import dev.stardust.cluster.security.Authority;
+import dev.stardust.cluster.security.Credentials;
+import dev.stardust.cluster.security.TlsStage;
 import dev.stardust.migration.core.Attempt;
 import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.GuestLog.Heartbeat;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.member.HostNames;
-import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Snapshots;
@@ -36,7 +38,9 @@ import dev.stardust.vm.spec.VolumeMount;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
@@ -68,6 +72,8 @@ class EmbeddedNodeTest {
 
     @BeforeAll
     static void startNodes() throws Exception {
+        Files.setPosixFilePermissions(
+                Files.createDirectory(folder.resolve("one")), PosixFilePermissions.fromString("rwxr-xr-x"));
         one = start("one");
         two = start("two");
         await(one.ask(Nodes.INIT, null));
@@ -87,6 +93,18 @@ class EmbeddedNodeTest {
     @Order(1)
     void aHostAcceptsStartsAsSoonAsItsJoinReturns() {
         assertEquals(ErrorCode.NOT_FOUND, firstReplyAfterJoin.code(), firstReplyAfterJoin::toString);
+    }
+
+    @Test
+    @Order(1)
+    void nodesOnLoopbackUseTlsAndPrivateDataDirectories() throws Exception {
+        for (EmbeddedNode node : List.of(one, two)) {
+            assertEquals(TlsStage.REQUIRES, node.service().member().tlsStage());
+        }
+        for (String name : List.of("one", "two")) {
+            assertEquals(
+                    "rwx------", PosixFilePermissions.toString(Files.getPosixFilePermissions(folder.resolve(name))));
+        }
     }
 
     @AfterAll
@@ -285,8 +303,11 @@ class EmbeddedNodeTest {
     private static String interruptJoinAsVoter(String name) throws Exception {
         HostAddress address = HostAddress.ofPortBase("127.0.0.1", LocalCluster.freePortBase(1));
         String id = name + "-1";
-        RaftRegistry peer = RaftRegistry.start(RaftSettings.joining(
-                id, address.raft(), one.service().member().identity().group(), folder.resolve(name)));
+        Authority authority = Authority.parse(Files.readString(folder.resolve("one/authority.key")));
+        RaftRegistry peer = RaftRegistry.start(
+                RaftSettings.joining(
+                        id, address.raft(), one.service().member().identity().group(), folder.resolve(name)),
+                new Credentials(authority, address.host(), Instant::now));
         try (peer) {
             await(one.ask(Nodes.ADMIT, new Nodes.Newcomer(id, name, address.raft())));
         }
@@ -305,18 +326,6 @@ class EmbeddedNodeTest {
         return assertThrows(ExecutionException.class, () -> await(stage))
                 .getCause()
                 .getMessage();
-    }
-
-    @Test
-    @Order(2)
-    void rejectsASwitchToTlsThatAnotherHostHasStarted() throws Exception {
-        write(Kind.SETTINGS.put("secured-by", idOf(one)));
-
-        String why = assertThrows(ExecutionException.class, () -> await(two.ask(Clusters.SECURE, null)))
-                .getCause()
-                .getMessage();
-        assertTrue(why.contains("the switch to TLS was started on host one"), why);
-        assertEquals(Optional.empty(), two.service().door().tls());
     }
 
     @Test

@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -108,6 +109,29 @@ class NodeKeysTest {
         assertEquals(own, TokenFile.loadOrCreate(settings.tokenFile()));
         assertNull(new NodeKeys(settings, own).credentials());
         assertFalse(Files.exists(settings.data().resolve(TokenFile.AUTHORITY)));
+    }
+
+    @Test
+    void aFailedJoinKeepsTheCertificateNextToASharedTokenFile() throws IOException {
+        NodeKeys cluster = secured(settings("member"));
+        Path token = settings("member").tokenFile();
+        NodeKeys joining = new NodeKeys(
+                Settings.parse(
+                        new String[] {"--data", settings("new").data().toString(), "--token-file", token.toString()},
+                        Map.of()),
+                cluster.token());
+        joining.adopt(cluster.authority());
+        joining.revert(cluster.token(), null);
+        assertTrue(Files.exists(token.resolveSibling(TokenFile.AUTHORITY)));
+    }
+
+    @Test
+    void aJoinSendsTheApiTokenToAnotherMachineOnlyIfThatIsAllowed() throws IOException {
+        JoinTokens tokens = new JoinTokens(null, null, null);
+        String why = assertThrows(ClusterException.class, () -> tokens.fetchWithApiToken("198.51.100.1:7700", false))
+                .getMessage();
+        assertTrue(why.contains("--token") && why.contains("--insecure"), why);
+        tokens.fetchWithApiToken("198.51.100.1:7700", true);
     }
 
     @Test

@@ -147,6 +147,15 @@ class HostChecksTest {
     }
 
     @Test
+    void pastedFixClosesTheDataDirectoryOfAnOlderNode() throws IOException {
+        Files.createFile(data.resolve("id.json"));
+        Files.setPosixFilePermissions(data, PosixFilePermissions.fromString("rwxr-xr-x"));
+        DataChecks checks = new DataChecks(config(Map.of()));
+        paste(checks.permissions(data).get(0));
+        expect("ok", "", checks.permissions(data).get(0));
+    }
+
+    @Test
     void lowDiskSpaceWarnsBeforeTheDiskIsFull() throws IOException {
         DataChecks checks = new DataChecks(config(Map.of()));
         expect("ok", "", checks.disk(5000));

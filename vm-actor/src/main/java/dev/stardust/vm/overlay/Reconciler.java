@@ -4,7 +4,6 @@ import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.stream.DatagramSize;
 import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.catalog.ClusterSubnet;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.NetworkClaims;
@@ -193,9 +192,12 @@ final class Reconciler {
         }
     }
 
-    /** A single host has no tunnel, and so needs no WireGuard. */
     private boolean encrypts(Picture picture) {
-        return host.hasTls() && picture.hosts().size() > 1 && ClusterSetting.NETWORK_ENCRYPTION.isOn(picture);
+        return host.hasTls() && Tunnel.needsEncryption(picture, this::resolved);
+    }
+
+    private Optional<String> resolved(String name) {
+        return resolvedHosts.computeIfAbsent(name, Reconciler::ipv4);
     }
 
     private void resolveAddress() throws IOException {
@@ -248,8 +250,7 @@ final class Reconciler {
 
     private Set<HostAddress> nodes(Picture picture) {
         Set<HostAddress> nodes = new HashSet<>();
-        picture.hosts().values().forEach(entry -> resolvedHosts
-                .computeIfAbsent(entry.address().host(), Reconciler::ipv4)
+        picture.hosts().values().forEach(entry -> resolved(entry.address().host())
                 .ifPresent(resolved -> nodes.add(
                         HostAddress.ofPortBase(resolved, entry.address().httpPort()))));
         return nodes;

@@ -2,6 +2,7 @@ package dev.stardust.vm.overlay;
 
 import static dev.stardust.vm.network.Subnet.text;
 
+import dev.stardust.hypervisor.libc.OwnerOnly;
 import dev.stardust.vm.catalog.ClusterSubnet;
 import dev.stardust.vm.network.ClusterInterface;
 import dev.stardust.vm.network.Dnsmasq;
@@ -89,6 +90,8 @@ final class RouterServices {
     }
 
     private Process startNameServer(ClusterSubnet subnet) throws IOException {
+        Files.deleteIfExists(files.log());
+        Files.createFile(files.log(), OwnerOnly.file());
         return new ProcessBuilder(
                         "setsid",
                         Path.of(System.getProperty("java.home"), "bin", "java").toString(),

@@ -3,6 +3,10 @@ package dev.stardust.vm.overlay;
 import static dev.stardust.vm.network.Subnet.text;
 
 import dev.stardust.cluster.file.AtomicWrite;
+import dev.stardust.vm.catalog.ClusterSetting;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.RouterEntry;
 import dev.stardust.vm.network.NetworkException;
 import dev.stardust.vm.network.NetworkNamespace;
@@ -15,6 +19,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.function.Function;
 
 /**
  * The router's VXLAN device, optionally inside WireGuard. WireGuard alone would drop the packets that a VM's former host
@@ -50,6 +56,29 @@ final class Tunnel {
     Tunnel(RouterNames names) {
         this.names = names;
         router = names.namespace();
+    }
+
+    /**
+     * Returns whether the routers of a cluster with TLS use WireGuard. Within one machine they need it only if the user has
+     * asked for it, because only root can read the packets there, and {@link HostRules} drops those of programs. All hosts
+     * must reach the same result, so this depends on their addresses, not on the interfaces of this machine.
+     *
+     * @param resolve returns the IPv4 address for the name of a host
+     */
+    static boolean needsEncryption(Picture picture, Function<String, Optional<String>> resolve) {
+        if (picture.hosts().size() < 2 || !ClusterSetting.NETWORK_ENCRYPTION.isOn(picture)) {
+            return false;
+        }
+        long machines = picture.hosts().values().stream()
+                .map(host -> host.address().host())
+                .map(name -> resolve.apply(name).orElse(name))
+                .map(address -> address.startsWith("127.") ? "loopback" : address)
+                .distinct()
+                .count();
+        return machines > 1
+                || picture.find(Kind.SETTINGS, ClusterSetting.NETWORK_ENCRYPTION.label())
+                        .isPresent()
+                || picture.hosts().values().stream().anyMatch(host -> host.level() < HostEntry.SAFE_DEFAULTS_LEVEL);
     }
 
     /** Returns the bytes that the tunnel adds to each packet. */

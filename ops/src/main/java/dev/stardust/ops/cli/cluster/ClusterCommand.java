@@ -52,9 +52,7 @@ public final class ClusterCommand {
     static final class Init extends ResultCommand<Made> {
         @Option(
                 names = "--secure",
-                description =
-                        "Use TLS even if the node listens on loopback or was started with --insecure (default: TLS"
-                                + " in all other cases).")
+                description = "Use TLS even if the node was started with --insecure (default: TLS in all other cases).")
         private boolean secure;
 
         private boolean tls;
@@ -96,7 +94,7 @@ public final class ClusterCommand {
                 names = "--token",
                 paramLabel = "TOKEN",
                 description =
-                        "Authenticate with this token from 'stardust cluster token'. Required if the cluster uses TLS.")
+                        "Authenticate with this token from 'stardust cluster token'. Required if the cluster uses TLS and MEMBER is on another machine.")
         private String token;
 
         @Override

@@ -19,7 +19,7 @@ import java.util.regex.Pattern;
 /**
  * The cluster that {@code up --join} names.
  *
- * @param token a join token, or the API token of a cluster without TLS
+ * @param token a join token, or the API token of a cluster on this machine or without TLS
  */
 record JoinTarget(InetAddress host, int port, String token) {
     private static final Pattern ADDRESS = Pattern.compile("([\\w.-]+)(?::([0-9]{1,5}))?");

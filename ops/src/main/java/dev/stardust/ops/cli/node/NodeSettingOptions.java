@@ -226,7 +226,7 @@ final class NodeSettingOptions {
     @Option(
             names = "--insecure",
             description =
-                    "Allow creating or joining a cluster without TLS even though --bind is not a loopback address.")
+                    "Create a cluster without TLS, or join one from another machine. Everyone who can reach the node's ports then controls the cluster.")
     private boolean insecure;
 
     /** Returns the options that the user passed, named as in {@code node.yaml}. */

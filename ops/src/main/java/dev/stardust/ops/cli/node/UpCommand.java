@@ -131,6 +131,7 @@ public final class UpCommand implements Callable<Integer> {
     }
 
     private Nodes.Self join(JoinTarget target, Map<String, String> options) throws IOException {
+        requireSafeToken(target, node.configWith(options));
         if ((node.isInCluster() || node.isRunning()) && isMemberWith(target)) {
             return startup.ensure(options);
         }
@@ -174,14 +175,19 @@ public final class UpCommand implements Callable<Integer> {
         return !self.state().equals("standby");
     }
 
-    /** Nodes without TLS share one API token, which a node reads only when it starts. */
-    private void adoptApiToken(JoinTarget target, NodeConfig wanted) throws IOException {
-        if (wanted.needsTls()) {
+    private void requireSafeToken(JoinTarget target, NodeConfig wanted) throws IOException {
+        if (!target.hasJoinToken()
+                && !HostAddresses.isOwn(target.host())
+                && !wanted.settings().insecure()) {
             throw new CliException(
                     CliException.USAGE,
                     "the token is not a join token: run 'stardust up' on " + join
                             + " to print one. To join a cluster without TLS with its API token, add --insecure");
         }
+    }
+
+    /** The nodes of a cluster share one API token, which a node reads only when it starts. */
+    private void adoptApiToken(JoinTarget target, NodeConfig wanted) throws IOException {
         try {
             new ApiClient(target.address(), target.token()).ask(Nodes.CLUSTER, null);
         } catch (CliException e) {

@@ -39,6 +39,10 @@ class ClusterChecksTest {
     }
 
     private static List<String> cluster(String leader, int alive, long single, Nodes.Copying... copying) {
+        return cluster(true, leader, alive, single, copying);
+    }
+
+    private static List<String> cluster(boolean tls, String leader, int alive, long single, Nodes.Copying... copying) {
         return problems(ClusterChecks.ofCluster(new Nodes.Cluster(
                 "id",
                 leader,
@@ -52,7 +56,7 @@ class ClusterChecksTest {
                 1L,
                 2,
                 List.of(copying),
-                true,
+                tls,
                 new Nodes.SingleCopies(single, List.of()))));
     }
 
@@ -64,6 +68,11 @@ class ClusterChecksTest {
         assertEquals(List.of("versions: stardust down && stardust up"), host("0.0.1", 0));
         assertEquals(List.of("versions: stardust down && stardust up"), failingHost(CliException.NOT_FOUND));
         assertEquals(List.of("ports: stardust doctor"), failingHost(CliException.TIMEOUT));
+    }
+
+    @Test
+    void aClusterWithoutTlsIsReported() {
+        assertEquals(List.of("certificates: stardust cluster secure"), cluster(false, "a", 3, 0));
     }
 
     @Test
