@@ -36,7 +36,7 @@ export function endSession(why: string): void {
   token.value = null;
 }
 
-export function signOut(): void {
+export function endSessionInAllTabs(): void {
   tabs.postMessage({ ended: true });
   endSession("");
 }

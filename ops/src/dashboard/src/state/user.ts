@@ -1,7 +1,7 @@
 // Who is signed in. The page only hides actions: the node decides what is allowed.
 import { signal } from "@preact/signals";
-import { messageOf, type Schemas, send } from "../api/client";
-import { endSession, startSession } from "../api/session";
+import { ApiError, messageOf, type Schemas, send } from "../api/client";
+import { endSession, endSessionInAllTabs, signInProblem, startSession, token } from "../api/session";
 
 export const user = signal<Schemas["TokensToken"] | undefined>(undefined);
 
@@ -31,5 +31,19 @@ export async function signIn(credential: string): Promise<void> {
     startSession(session.token);
   } catch (error) {
     endSession(messageOf(error).replace(/: pass the node's token file.*/s, ": check that you copied all of it"));
+  }
+}
+
+/** The page forgets the session first, so that a node that does not respond cannot keep it on the screen. */
+export async function signOut(): Promise<void> {
+  const headers = { Authorization: `Bearer ${token.value ?? ""}` };
+  endSessionInAllTabs();
+  try {
+    // keepalive lets the request outlive the tab.
+    await send("/sign-in/sessions", {}, { method: "DELETE", headers, keepalive: true });
+  } catch (error) {
+    if (!(error instanceof ApiError && error.status === 401) && !token.value) {
+      signInProblem.value = `you are signed out here, but a copy of the session may still work: ${messageOf(error)}`;
+    }
   }
 }

@@ -51,7 +51,7 @@ public final class Cli {
     public static Cli of(LocalCluster nodes, Member member) {
         return new Cli(Map.of(
                 "STARDUST_NODE",
-                member.address() + ":" + member.portBase(),
+                (member.address().startsWith("127.") ? "" : "http://") + member.address() + ":" + member.portBase(),
                 "STARDUST_TOKEN_FILE",
                 nodes.tokenFile().toString()));
     }

@@ -16,7 +16,7 @@ public record InProcessCli(LocalCluster cluster, LocalCluster.Member node) {
     /** Returns the output, or throws if the command fails. */
     public String run(String... arguments) {
         Map<String, String> environment = new HashMap<>(System.getenv());
-        environment.put("STARDUST_NODE", node.address() + ":" + node.portBase());
+        environment.put("STARDUST_NODE", "http://" + node.address() + ":" + node.portBase());
         environment.put("STARDUST_TOKEN_FILE", cluster.tokenFile().toString());
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         ByteArrayOutputStream err = new ByteArrayOutputStream();

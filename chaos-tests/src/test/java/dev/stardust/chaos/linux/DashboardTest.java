@@ -9,6 +9,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.Operator;
 import dev.stardust.chaos.browser.Browser;
+import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import java.nio.file.Files;
@@ -125,7 +127,20 @@ class DashboardTest {
         // These steps cause failed requests, which the console reports.
         assertErrorsAreMarked();
         assertOutdatedDialogsChangeNothing();
+        String session =
+                page.script("return sessionStorage.getItem('stardust-session')").asText();
         page.click(".account button", "Sign out");
+        for (Member node : cluster.nodes.members()) {
+            ApiClient copy = new ApiClient(node.address() + ":" + node.portBase(), session);
+            LocalCluster.await("the session has ended on " + node.name(), Operator.LIMIT_MS, () -> {
+                try {
+                    copy.get("/whoami");
+                    return false;
+                } catch (CliException e) {
+                    return e.getMessage().contains("signed out");
+                }
+            });
+        }
         page.open(link);
         page.await(".notice", "already used");
         assertRelayAndRecovery();

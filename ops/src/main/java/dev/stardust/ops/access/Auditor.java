@@ -26,6 +26,7 @@ final class Auditor {
             Guests.CONSOLE,
             Dashboard.TICKET,
             Dashboard.SESSION,
+            Dashboard.SIGN_OUT,
             Bundles.CHUNKS,
             Uploads.GET,
             Clusters.BACKUP,

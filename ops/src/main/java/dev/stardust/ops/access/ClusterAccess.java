@@ -16,6 +16,7 @@ import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import java.security.cert.X509Certificate;
+import java.time.Instant;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -26,6 +27,7 @@ import java.util.function.Supplier;
 public final class ClusterAccess implements AccessControl {
     private final Supplier<Optional<Catalog>> catalogWithQuorum;
     private final Function<X509Certificate, Optional<Caller>> hosts;
+    private final SignOuts signOuts;
     private final RequestRights rights;
     private final Auditor auditor;
 
@@ -34,7 +36,9 @@ public final class ClusterAccess implements AccessControl {
             Settings settings,
             Supplier<Optional<Catalog>> catalogWithQuorum,
             Function<X509Certificate, Optional<Caller>> hosts,
+            SignOuts signOuts,
             AuditLog log) {
+        this.signOuts = signOuts;
         this.catalogWithQuorum = catalogWithQuorum;
         this.hosts = hosts;
         rights = new RequestRights(settings.registries());
@@ -64,6 +68,16 @@ public final class ClusterAccess implements AccessControl {
     @Override
     public Optional<Caller> callerOf(X509Certificate certificate) {
         return hosts.apply(certificate);
+    }
+
+    @Override
+    public boolean isSignedOut(Caller caller, Instant expires) {
+        return signOuts.includes(caller.token(), expires);
+    }
+
+    @Override
+    public CompletionStage<Void> signOut(Caller caller, Instant expires) {
+        return signOuts.add(caller.token(), expires);
     }
 
     @Override

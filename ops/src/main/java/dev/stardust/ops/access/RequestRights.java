@@ -64,6 +64,7 @@ final class RequestRights {
             Dashboard.PROBLEMS,
             Dashboard.TICKET,
             Dashboard.SESSION,
+            Dashboard.SIGN_OUT,
             Dashboard.CONVERT,
             Dashboard.PREPARE,
             Nodes.SELF,

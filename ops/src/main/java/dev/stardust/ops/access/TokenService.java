@@ -144,7 +144,9 @@ public record TokenService(Supplier<Catalog> catalog, Supplier<TlsStage> tlsStag
         return catalog.get().change("revoking token " + name, picture -> {
             picture.require(Kind.TOKENS, "token", name);
             return new Change<>(
-                    List.of(picture.unchanged(Kind.TOKENS, name)), List.of(Kind.TOKENS.delete(name)), new Named(name));
+                    List.of(picture.unchanged(Kind.TOKENS, name)),
+                    List.of(Kind.TOKENS.delete(name), Kind.SIGN_OUTS.delete(name)),
+                    new Named(name));
         });
     }
 }

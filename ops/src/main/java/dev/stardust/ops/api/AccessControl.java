@@ -3,7 +3,9 @@ package dev.stardust.ops.api;
 import dev.stardust.cluster.security.NamedToken;
 import dev.stardust.ops.resource.Operation;
 import java.security.cert.X509Certificate;
+import java.time.Instant;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 
@@ -29,6 +31,16 @@ public interface AccessControl {
     /** Returns the node that has presented this certificate; empty while certificates identify nobody. Throws if it is shut out. */
     default Optional<Caller> callerOf(X509Certificate certificate) {
         return Optional.empty();
+    }
+
+    /** Returns whether the caller's session with this expiry was signed out. May throw if that is unknown now. */
+    default boolean isSignedOut(Caller caller, Instant expires) {
+        return false;
+    }
+
+    /** Ends the caller's session with this expiry. */
+    default CompletionStage<Void> signOut(Caller caller, Instant expires) {
+        return CompletableFuture.failedStage(new UnsupportedOperationException("this server records no sign-outs"));
     }
 
     /** Runs a request of a caller who has the operation's role, unless it lacks another right. Never throws. */

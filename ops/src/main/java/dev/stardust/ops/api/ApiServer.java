@@ -136,6 +136,7 @@ public final class ApiServer implements AutoCloseable {
         routes.on(
                 Dashboard.SESSION,
                 call -> CompletableFuture.completedStage(authenticator.signIns.session(call.word(CREDENTIAL))));
+        routes.on(Dashboard.SIGN_OUT, call -> authenticator.signOut(call.caller(), call.word(CREDENTIAL)));
         new DashboardFiles(authenticator::mayCarryToken).addTo(server);
         routes.operations().forEach(this::serve);
     }
@@ -167,7 +168,7 @@ public final class ApiServer implements AutoCloseable {
                 unknown.checkQuery(ctx.queryParamMap());
             }
             Map<String, List<String>> parameters = parameters(ctx, query.keySet(), origin);
-            if (operation.answer() == Dashboard.Credential.class) {
+            if (operation.path().startsWith("/sign-in/")) {
                 parameters.put(CREDENTIAL, List.of(authenticator.credential(ctx)));
             }
             Call<Q> call = new Call<>(reads ? null : body(ctx, operation.request(), unknown), parameters, null, caller);

@@ -5,10 +5,12 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.cluster.security.NamedToken;
 import dev.stardust.ops.resource.Dashboard;
+import dev.stardust.ops.resource.Named;
 import io.javalin.http.Context;
 import java.security.cert.X509Certificate;
 import java.time.Instant;
 import java.util.Optional;
+import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Finds out who has sent an HTTP request. Thread-safe. */
@@ -55,7 +57,28 @@ final class Authenticator {
         String address = ctx.ip();
         return () -> Optional.ofNullable(certificate)
                 .flatMap(door.access()::callerOf)
-                .orElseGet(() -> holderOf(token, address));
+                .orElseGet(() -> signedIn(holderOf(token, address), token));
+    }
+
+    private Caller signedIn(Caller caller, String token) {
+        if (signIns.expiryOf(token)
+                .filter(expires -> door.access().isSignedOut(caller, expires))
+                .isPresent()) {
+            throw ClusterException.detailed(
+                    ErrorCode.REFUSED,
+                    "this session was signed out: run 'stardust ui' again",
+                    ErrorDetail.Kind.TOKEN_REJECTED.detail());
+        }
+        return caller;
+    }
+
+    CompletionStage<Named> signOut(Caller caller, String token) {
+        Instant expires = signIns.expiryOf(token)
+                .orElseThrow(
+                        () -> new ClusterException(
+                                ErrorCode.NOT_FOUND,
+                                "cannot sign out: the request's token is not a session token. To end a token, run 'stardust token revoke'"));
+        return door.access().signOut(caller, expires).thenApply(ended -> new Named(caller.token()));
     }
 
     /** A valid token is never limited, so that nobody can lock its holder out. */

@@ -106,6 +106,11 @@ final class SignIns {
         return decrypt(session).filter(held -> !hasExpired(held)).map(Held::token);
     }
 
+    /** Returns the expiry of a session token, which identifies the session and its renewals. */
+    Optional<Instant> expiryOf(String session) {
+        return decrypt(session).map(Held::expires);
+    }
+
     private Optional<Held> decrypt(String session) {
         if (!isSession(session)) {
             return Optional.empty();

@@ -338,6 +338,7 @@ public final class ApiClient {
                 https.setHostnameVerifier((name, session) -> true); // The cluster's CA signs only its own nodes.
             }
         }
+        http.setInstanceFollowRedirects(false); // The token is for this node only.
         http.setConnectTimeout(CONNECT_TIMEOUT_MS);
         http.setReadTimeout(READ_TIMEOUT_MS);
         http.setRequestMethod(method);

@@ -64,11 +64,12 @@ public final class StardustClient {
     /**
      * Creates a client from a token file. It uses TLS if {@code authority.pem} is in the same directory.
      *
-     * @param node {@code HOST:PORT} of any node; the prefix {@code https://} requires TLS
+     * @param node {@code HOST:PORT} of any node. The prefix {@code https://} requires TLS. Plain HTTP to another machine
+     *     needs the prefix {@code http://}.
      */
     public static StardustClient of(String node, Path tokenFile) {
         Path authority = tokenFile.resolveSibling("authority.pem");
-        return of(node, read(tokenFile), Files.exists(authority) ? authority : null);
+        return over(new Transport(node, read(tokenFile).strip(), Files.exists(authority) ? authority : null, false));
     }
 
     /**
@@ -79,8 +80,11 @@ public final class StardustClient {
      *     certificate that this CA has signed is accepted, whatever its host name.
      */
     public static StardustClient of(String node, String token, Path authority) {
-        return new StardustClient(
-                new Transport(node, token.strip(), authority), DEFAULT_TIMEOUT, ChronoUnit.FOREVER.getDuration());
+        return over(new Transport(node, token.strip(), authority, authority == null));
+    }
+
+    private static StardustClient over(Transport transport) {
+        return new StardustClient(transport, DEFAULT_TIMEOUT, ChronoUnit.FOREVER.getDuration());
     }
 
     /** Returns a client with this time limit for each call (default: 10 minutes, and none for {@link #migrate}). */

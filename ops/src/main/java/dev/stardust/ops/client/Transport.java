@@ -11,9 +11,13 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.net.HttpURLConnection;
+import java.net.InetAddress;
+import java.net.NetworkInterface;
+import java.net.Proxy;
 import java.net.SocketTimeoutException;
 import java.net.URI;
 import java.net.URISyntaxException;
+import java.net.URLConnection;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -47,13 +51,17 @@ final class Transport {
     private final String token;
     private final SSLSocketFactory tls;
 
+    /** Whether the token may go to another machine without TLS. */
+    private final boolean plainAllowed;
+
     /** Uses plain HTTP if {@code authority} is null. */
-    Transport(String address, String token, Path authority) {
-        this.address = address.replaceFirst("^https://", "");
+    Transport(String address, String token, Path authority, boolean plainAllowed) {
+        this.address = address.replaceFirst("^https?://", "");
+        this.plainAllowed = plainAllowed || address.startsWith("http://");
         if (!isHostAndPort(this.address)) {
             throw new StardustException(Code.USAGE, "the node's address must be HOST:PORT, not '" + address + "'");
         }
-        if (authority == null && !this.address.equals(address)) {
+        if (authority == null && address.startsWith("https://")) {
             throw new StardustException(
                     Code.USAGE,
                     address + " needs the cluster's CA certificate: copy authority.pem from a node's data directory");
@@ -156,7 +164,8 @@ final class Transport {
 
     private HttpURLConnection open(String method, String path, Deadline deadline) throws IOException {
         URI uri = URI.create((tls == null ? "http://" : "https://") + address + "/v1" + path);
-        HttpURLConnection http = (HttpURLConnection) uri.toURL().openConnection();
+        HttpURLConnection http = (HttpURLConnection)
+                (tls == null && !plainAllowed ? openLocally(uri) : uri.toURL().openConnection());
         if (http instanceof HttpsURLConnection https) {
             https.setSSLSocketFactory(tls);
             https.setHostnameVerifier((name, session) -> true); // The cluster's CA signs only its own nodes.
@@ -169,6 +178,19 @@ final class Transport {
         http.setRequestProperty("Authorization", "Bearer " + token);
         http.setRequestProperty("X-Stardust-User", escape(System.getProperty("user.name", "")));
         return http;
+    }
+
+    /** Checks each request, because the address of a name can change. A proxy could be on another machine. */
+    private URLConnection openLocally(URI uri) throws IOException {
+        InetAddress host = InetAddress.getByName(uri.getHost());
+        if (!host.isLoopbackAddress() && !host.isAnyLocalAddress() && NetworkInterface.getByInetAddress(host) == null) {
+            throw new StardustException(
+                    Code.REFUSED,
+                    "cannot send the token to " + address
+                            + " in plain text: copy authority.pem from a node's data directory"
+                            + " next to the token file. For a cluster without TLS, use the address http://" + address);
+        }
+        return uri.toURL().openConnection(Proxy.NO_PROXY);
     }
 
     private static byte[] prepareBody(HttpURLConnection http, Object body) throws IOException {

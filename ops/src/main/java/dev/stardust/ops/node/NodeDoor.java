@@ -9,6 +9,7 @@ import dev.stardust.cluster.security.OwnCertificate;
 import dev.stardust.cluster.security.Trust;
 import dev.stardust.ops.access.AuditLog;
 import dev.stardust.ops.access.ClusterAccess;
+import dev.stardust.ops.access.SignOuts;
 import dev.stardust.ops.api.AccessControl;
 import dev.stardust.ops.api.Caller;
 import dev.stardust.ops.api.Door;
@@ -43,7 +44,9 @@ final class NodeDoor implements Door {
         } catch (IOException e) {
             throw new ClusterException(ErrorCode.REFUSED, e.getMessage());
         }
-        access = new ClusterAccess(settings, session::catalogWithQuorum, this::hostOf, audit);
+        SignOuts signOuts = new SignOuts(
+                () -> session.identity().cluster().isEmpty() ? Optional.empty() : Optional.of(session.catalog()));
+        access = new ClusterAccess(settings, session::catalogWithQuorum, this::hostOf, signOuts, audit);
     }
 
     private Optional<Caller> hostOf(X509Certificate certificate) {

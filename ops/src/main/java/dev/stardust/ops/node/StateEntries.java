@@ -162,6 +162,7 @@ record StateEntries(Map<String, String> values, long revision) {
                                 Kind.LABELS,
                                 Kind.REMOVED,
                                 Kind.TOKENS,
+                                Kind.SIGN_OUTS,
                                 Kind.ROUTERS))
                 .with(later.without(key -> !failovers.contains(key)), List.of(Kind.GUARDS));
     }

@@ -58,6 +58,12 @@ public final class Dashboard {
             .withoutGcHold()
             .forViewers();
 
+    public static final Operation<Void, Named> SIGN_OUT = Operation.delete(
+                    "/sign-in/sessions", Named.class, "End the session whose token the request carries, on all nodes.")
+            .withoutAudit()
+            .withoutQuorum()
+            .withoutGcHold()
+            .forViewers();
     public static final Operation<Project, Converted> CONVERT = Operation.post(
                     "/deployments/convert",
                     Project.class,

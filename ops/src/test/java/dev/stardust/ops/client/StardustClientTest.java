@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.sun.net.httpserver.HttpServer;
 import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.security.Credentials;
 import dev.stardust.ops.api.ApiServer;
@@ -15,14 +16,18 @@ import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Vms;
 import java.io.IOException;
 import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.net.ProxySelector;
 import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import javax.net.ssl.SSLContext;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -87,6 +92,37 @@ class StardustClientTest {
         Files.writeString(authority, Authority.make("other", Instant.now()).publicText());
         fails(Code.UNREACHABLE, "CA certificate", () -> StardustClient.of(address, token)
                 .vm("running"));
+    }
+
+    @Test
+    void plainTextToAnotherMachineNeedsThePrefix(@TempDir Path directory) throws IOException {
+        Path token = Files.writeString(directory.resolve("token"), "secret\n");
+        String remote = "198.51.100.1:7700";
+        List<String> requests = new CopyOnWriteArrayList<>();
+        HttpServer proxy = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
+        proxy.createContext("/", http -> {
+            try (http) {
+                requests.add(http.getRequestURI().toString());
+                http.sendResponseHeaders(401, -1);
+            }
+        });
+        proxy.start();
+        // The proxy keeps the requests on this machine.
+        ProxySelector usual = ProxySelector.getDefault();
+        ProxySelector.setDefault(ProxySelector.of(proxy.getAddress()));
+        try {
+            fails(Code.REFUSED, "http://" + remote, () -> StardustClient.of(remote, token)
+                    .vms());
+            assertEquals(
+                    Vm.State.RUNNING,
+                    StardustClient.of(address, token).vm("running").state());
+            fails(Code.REFUSED, "rejects", () -> StardustClient.of("http://" + remote, token)
+                    .vms());
+            assertEquals(List.of("http://" + remote + "/v1/vms"), requests);
+        } finally {
+            ProxySelector.setDefault(usual);
+            proxy.stop(0);
+        }
     }
 
     @Test

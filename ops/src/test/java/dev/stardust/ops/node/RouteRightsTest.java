@@ -325,6 +325,45 @@ class RouteRightsTest {
                         .toList());
     }
 
+    private static String signIn(String route, String token) throws IOException {
+        return Api.JSON
+                .readTree(
+                        send(port + 1, "POST", "/sign-in/" + route, null, token).body())
+                .required("token")
+                .asText();
+    }
+
+    @Test
+    void signingOutEndsTheSessionWithItsRenewalsTicketsAndStreamsButNoOther() throws Exception {
+        for (String token : List.of(TOKENS.get("limited"), TOKENS.get("administrator"))) {
+            String session = signIn("sessions", token);
+            String other = signIn("sessions", token);
+            String renewed = signIn("sessions", session);
+            String ticket = signIn("tickets", session);
+            HttpResponse<InputStream> stream = HTTP.send(
+                    HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + (port + 1) + "/v1/events/stream"))
+                            .header("Authorization", "Bearer " + session)
+                            .build(),
+                    HttpResponse.BodyHandlers.ofInputStream());
+            assertEquals(200, stream.statusCode());
+            assertEquals(
+                    200,
+                    send(port + 1, "DELETE", "/sign-in/sessions", null, session).statusCode());
+
+            for (String ended : List.of(session, renewed, ticket)) {
+                assertEquals(
+                        UNAUTHORIZED,
+                        send(port + 1, "POST", "/sign-in/sessions", null, ended).statusCode());
+            }
+            for (String valid : List.of(other, token)) {
+                assertEquals(200, send(port + 1, "GET", "/whoami", null, valid).statusCode());
+            }
+            try (InputStream in = stream.body()) {
+                in.readAllBytes();
+            }
+        }
+    }
+
     /** Creates an operator whose prefix is its name. */
     private static void createPuller(String name, String... registries) {
         Grants grants = new Grants(null, null, null, List.of(registries), false, false);

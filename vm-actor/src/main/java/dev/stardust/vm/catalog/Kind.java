@@ -110,6 +110,9 @@ public final class Kind<T> {
     /** Internal: not part of the supported API. */
     public static final Kind<JoinTokenEntry> JOIN_TOKENS = json("join-tokens/", JoinTokenEntry.class);
 
+    /** Internal: not part of the supported API. */
+    public static final Kind<SignOutEntry> SIGN_OUTS = json("sign-outs/", SignOutEntry.class);
+
     /** The host id for the fingerprint of each host key. Internal: not part of the supported API. */
     public static final Kind<String> ADMITTED_KEYS = text("admitted-keys/");
 
@@ -218,6 +221,7 @@ public final class Kind<T> {
             SECRET_VERSIONS,
             TOKENS,
             JOIN_TOKENS,
+            SIGN_OUTS,
             ADMITTED_KEYS,
             CREDENTIALS,
             VMS,

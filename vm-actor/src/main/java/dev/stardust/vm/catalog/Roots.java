@@ -68,6 +68,7 @@ public final class Roots {
             Kind.SECRETS,
             Kind.TOKENS,
             Kind.JOIN_TOKENS,
+            Kind.SIGN_OUTS,
             Kind.ADMITTED_KEYS,
             Kind.CREDENTIALS,
             Kind.BOOT_CERTIFICATES,

@@ -1,12 +1,15 @@
 package dev.stardust.ops.cli.cluster;
 
+import dev.stardust.chunk.file.ProcessUser;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliContext;
 import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.support.NodeOptions;
+import dev.stardust.ops.cli.support.SocketOwners;
 import dev.stardust.ops.resource.Dashboard;
 import java.io.IOException;
 import java.io.PrintWriter;
+import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
@@ -27,6 +30,7 @@ import picocli.CommandLine.Spec;
         footer = {"stardust ui", "stardust ui --no-open --port 7790"})
 public final class UiCommand implements Callable<Integer> {
     private static final int MAX_PORT = 65_535;
+    private static final Duration BROWSER_TIMEOUT = Duration.ofSeconds(30);
 
     @Mixin
     private NodeOptions node;
@@ -115,13 +119,26 @@ public final class UiCommand implements Callable<Integer> {
 
     private void open(String program, String link) {
         try {
-            new ProcessBuilder(program, link)
-                    .redirectOutput(ProcessBuilder.Redirect.DISCARD)
-                    .redirectError(ProcessBuilder.Redirect.DISCARD)
-                    .start();
+            if (!SocketOwners.areKnown()) {
+                start(program, link);
+                return;
+            }
+            try (PrivateRedirect redirect = new PrivateRedirect(link, Integer.toUnsignedLong(ProcessUser.id()))) {
+                start(program, redirect.address());
+                if (!redirect.serve(BROWSER_TIMEOUT)) {
+                    note(program + " has not opened the dashboard: open the link yourself, or set BROWSER");
+                }
+            }
         } catch (IOException e) {
             note("cannot start " + program + ": open the link yourself, or set BROWSER");
         }
+    }
+
+    private static void start(String program, String address) throws IOException {
+        new ProcessBuilder(program, address)
+                .redirectOutput(ProcessBuilder.Redirect.DISCARD)
+                .redirectError(ProcessBuilder.Redirect.DISCARD)
+                .start();
     }
 
     private void note(String text) {

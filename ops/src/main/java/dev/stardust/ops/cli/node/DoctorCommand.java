@@ -227,12 +227,13 @@ public final class DoctorCommand implements Callable<Integer> {
                     .run()
                     .forEach(finding -> add(self.name(), finding));
         }
+        boolean plain = Boolean.FALSE.equals(cluster.tls());
         for (Nodes.Host host : client.ask(Nodes.HOSTS, null)) {
             if (!host.state().equals("alive")) {
                 add(host.name(), ClusterChecks.absent(host));
             } else if (!host.id().equals(self.id())) {
                 RemoteHostChecks.ofHost(() -> checkHost(
-                                host.name(), options.at(host.address()).client()))
+                                host.name(), options.at(host.address(), plain).client()))
                         .forEach(finding -> add(host.name(), finding));
             }
         }

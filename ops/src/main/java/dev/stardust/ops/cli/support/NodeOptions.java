@@ -9,11 +9,11 @@ import dev.stardust.ops.cli.DataFolder;
 import dev.stardust.ops.launch.NodeAddressFile;
 import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.resource.Nodes;
+import dev.stardust.ops.setup.HostAddresses;
 import dev.stardust.vm.layout.DataLayout;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.InetAddress;
-import java.net.NetworkInterface;
 import java.net.URI;
 import java.net.UnknownHostException;
 import java.nio.charset.StandardCharsets;
@@ -37,12 +37,14 @@ import picocli.CommandLine.Option;
  */
 public final class NodeOptions {
     private static final String HTTPS = "https://";
+    private static final String HTTP = "http://";
     private static final Path HOST_NAME = Path.of("/proc/sys/kernel/hostname");
 
     @Option(
             names = "--node",
             paramLabel = "HOST:PORT",
-            description = "Connect to this node (default: $STARDUST_NODE, else that of the current context).")
+            description =
+                    "Connect to this node (default: $STARDUST_NODE, else that of the current context). The prefix http:// allows plain text to another machine if there is no authority.pem.")
     private String node;
 
     @Option(
@@ -107,7 +109,7 @@ public final class NodeOptions {
         Path directory = (tokenFile != null ? tokenFile : defaultTokenFile())
                 .toAbsolutePath()
                 .getParent();
-        String address = (node != null ? node : defaultNode()).replace(HTTPS, "");
+        String address = withoutScheme(node != null ? node : defaultNode());
         return Optional.ofNullable(directory)
                 .filter(data -> Files.exists(DataLayout.settings(data))
                         && NodeAddressFile.read(data).equals(address));
@@ -125,11 +127,19 @@ public final class NodeOptions {
         return arguments;
     }
 
-    /** Returns the options for another node of the same cluster. */
-    public NodeOptions at(String address) {
+    private static String withoutScheme(String node) {
+        return node.replaceFirst("^https?://", "");
+    }
+
+    /**
+     * Returns the options for another node of the same cluster.
+     *
+     * @param plain whether the cluster runs without TLS, so that its nodes send the token in plain text themselves
+     */
+    public NodeOptions at(String address, boolean plain) {
         return context()
                 .map(directory -> ofContext(address, directory))
-                .orElseGet(() -> new NodeOptions(address, tokenFile));
+                .orElseGet(() -> new NodeOptions(plain ? HTTP + address : address, tokenFile));
     }
 
     private String defaultNode() {
@@ -150,7 +160,7 @@ public final class NodeOptions {
         }
         String named = node != null ? node : defaultNode();
         boolean asked = named.startsWith(HTTPS);
-        String address = named.substring(asked ? HTTPS.length() : 0);
+        String address = withoutScheme(named);
         int colon = address.lastIndexOf(':');
         if (colon <= 0 || !address.substring(colon + 1).matches("[0-9]{1,5}")) {
             throw new CliException(CliException.USAGE, "--node must be HOST:PORT, not '" + address + "'");
@@ -161,8 +171,19 @@ public final class NodeOptions {
             Proxies proxies = namesThisMachine(host, HOST_NAME)
                     ? Proxies.NONE
                     : new Proxies(CliContext.current().environment());
+            boolean remote = !asked && (usesProxy(proxies, address) || !isHere(host));
             // Local connections skip TLS, whose handshake doubles the run time of a command.
-            boolean tls = asked || (Files.exists(authority) && (usesProxy(proxies, address) || !isHere(host)));
+            boolean tls = asked
+                    || (Files.exists(authority)
+                            && (remote
+                                    || hasForeignListener(Integer.parseInt(address.substring(colon + 1)), authority)));
+            if (remote && !tls && !named.startsWith(HTTP)) {
+                throw new CliException(
+                        CliException.REFUSED,
+                        "cannot send the token to " + address + " in plain text: run 'stardust login " + address
+                                + "', or copy authority.pem from a node's data directory to " + authority
+                                + ". For a cluster without TLS, use --node " + HTTP + address);
+            }
             if (ofContext && Files.notExists(authority)) {
                 Path own = authority.resolveSibling(Contexts.OWN_CA);
                 return new ApiClient(
@@ -204,12 +225,21 @@ public final class NodeOptions {
     }
 
     private static boolean usesProxy(Proxies proxies, String address) {
-        return proxies.isProxied(URI.create(HTTPS + address)) || proxies.isProxied(URI.create("http://" + address));
+        return proxies.isProxied(URI.create(HTTPS + address)) || proxies.isProxied(URI.create(HTTP + address));
+    }
+
+    /** While a node is stopped, any user can listen on its port, and would then receive the token. */
+    private static boolean hasForeignListener(int port, Path authority) throws IOException {
+        for (long user : SocketOwners.ofListeners(port)) {
+            if (user != 0 && user != Integer.toUnsignedLong((Integer) Files.getAttribute(authority, "unix:uid"))) {
+                return true;
+            }
+        }
+        return false;
     }
 
     private static boolean isHere(String host) throws IOException {
-        InetAddress address = InetAddress.getByName(host);
-        return address.isLoopbackAddress() || NetworkInterface.getByInetAddress(address) != null;
+        return HostAddresses.isOwn(InetAddress.getByName(host));
     }
 
     /** Whether a node is configured, listens on the default port, or has ever used the default data directory. */

@@ -2,9 +2,11 @@ package dev.stardust.ops.cli.support;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.sun.net.httpserver.HttpServer;
+import dev.stardust.cluster.security.Authority;
 import dev.stardust.ops.cli.CliContext;
 import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.Main;
@@ -16,8 +18,10 @@ import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -43,6 +47,24 @@ class NodeProxyTest {
     }
 
     @Test
+    void plainTextToAnotherMachineNeedsThePrefixAndNoCertificate() throws IOException {
+        Path token = Files.writeString(dir.resolve("token"), "secret");
+        // Creating a client sends nothing.
+        assertThrows(CliException.class, () -> new NodeOptions("198.51.100.1:7700", token).client());
+        NodeOptions allowed = new NodeOptions("http://198.51.100.1:7700", token);
+        assertEquals(Optional.of("http://198.51.100.1:7700"), allowed.client().browserOrigin());
+        assertThrows(
+                CliException.class, () -> allowed.at("198.51.100.2:7700", false).client());
+        assertTrue(
+                allowed.at("198.51.100.2:7700", true).client().browserOrigin().isPresent());
+
+        Files.writeString(
+                dir.resolve("authority.pem"),
+                Authority.make("test", Instant.now()).publicText());
+        assertEquals(Optional.empty(), allowed.client().browserOrigin());
+    }
+
+    @Test
     void onlyARemoteNodeIsReachedThroughTheProxy() throws IOException {
         List<String> requests = new CopyOnWriteArrayList<>();
         HttpServer server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
@@ -57,11 +79,13 @@ class NodeProxyTest {
         server.start();
         try {
             String address = "127.0.0.1:" + server.getAddress().getPort();
-            assertEquals(0, listKernels("node.invalid:7700", address));
+            assertEquals(CliException.REFUSED, listKernels("node.invalid:7700", address));
+            assertEquals(0, listKernels("http://node.invalid:7700", address));
             assertEquals(0, listKernels(address, address));
             assertEquals(List.of("http://node.invalid:7700/v1/kernels", "/v1/kernels"), requests);
-            assertEquals(CliException.REFUSED, listKernels("down.invalid:7700", address));
+            assertEquals(CliException.REFUSED, listKernels("http://down.invalid:7700", address));
             String text = output.toString(StandardCharsets.UTF_8);
+            assertTrue(text.contains("use --node http://node.invalid:7700"), text);
             assertTrue(text.contains("add down.invalid to NO_PROXY"), text);
         } finally {
             server.stop(0);
