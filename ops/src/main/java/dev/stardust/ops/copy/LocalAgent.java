@@ -2,6 +2,7 @@ package dev.stardust.ops.copy;
 
 import dev.stardust.chunk.file.ProcessContext;
 import dev.stardust.hypervisor.libc.HostSystem;
+import dev.stardust.hypervisor.libc.OwnerOnly;
 import dev.stardust.vm.agent.GuestAgent;
 import java.io.BufferedInputStream;
 import java.io.ByteArrayOutputStream;
@@ -13,7 +14,6 @@ import java.net.URL;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.ArrayList;
 import java.util.List;
@@ -64,8 +64,7 @@ public final class LocalAgent implements AgentCommand.Program {
                 PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
         program.toFile().deleteOnExit(); // A signal skips the finally block.
         try (InputStream in = resource.openStream()) {
-            Files.copy(in, program, StandardCopyOption.REPLACE_EXISTING);
-            Files.setPosixFilePermissions(program, PosixFilePermissions.fromString("rwx------"));
+            OwnerOnly.fill(program, in);
             return start(program, arguments);
         } finally {
             Files.delete(program);

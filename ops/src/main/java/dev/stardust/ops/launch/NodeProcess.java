@@ -38,6 +38,11 @@ public final class NodeProcess {
                 "-Djava.io.tmpdir=" + System.getProperty("java.io.tmpdir")));
         // Netty, below Ratis, creates two event loops and two arenas of several MiB for each processor.
         command.add("-Dorg.apache.ratis.thirdparty.io.netty.availableProcessors=2");
+        int data = args.indexOf("--data") + 1;
+        if (data > 0 && data < args.size()) {
+            // A crash report has parts of the node's memory, and other users may read the working directory.
+            command.add("-XX:ErrorFile=" + Path.of(args.get(data), "hs_err_pid%p.log"));
+        }
         command.addAll(JvmOptions.ofThreadLimits());
         command.addAll(JvmOptions.ofNative());
         command.addAll(Installation.homeOptions());

@@ -61,7 +61,7 @@ final class RamDirectory implements AutoCloseable {
         return Files.readSymbolicLink(Path.of("/proc/self/ns/mnt")).toString();
     }
 
-    private static boolean isOwn(Path directory) throws IOException {
+    static boolean isOwn(Path directory) throws IOException {
         return Files.getOwner(directory, LinkOption.NOFOLLOW_LINKS).equals(Files.getOwner(Path.of("/proc/self")));
     }
 

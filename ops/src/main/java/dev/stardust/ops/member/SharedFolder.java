@@ -2,21 +2,18 @@ package dev.stardust.ops.member;
 
 import dev.stardust.chunk.memory.MappedChunks;
 import dev.stardust.chunk.memory.MemoryTier;
-import dev.stardust.hypervisor.libc.OwnerOnly;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.worker.FileTree;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.HexFormat;
-import java.util.zip.CRC32C;
+import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A node's directory in shared memory, {@code /dev/shm/stardust-HASH}, which caches disks that several VMs read. Its
+ * A node's directory in shared memory, {@code /dev/shm/stardust-RANDOM}, which caches disks that several VMs read. Its
  * file {@code owner} names the node's data directory, and the link {@code shared} in the data directory points back to
  * it.
  */
@@ -43,16 +40,15 @@ public final class SharedFolder implements AutoCloseable {
     static SharedFolder create(Path data, Path memory) throws IOException {
         removeOrphans(memory);
         Path link = DataLayout.sharedMemory(data);
-        Path folder = memory.resolve(PREFIX + hash(data));
+        Optional<Path> existing = linked(data);
+        if (existing.isPresent()) {
+            empty(existing.get());
+            return new SharedFolder(link, existing.get());
+        }
         // The order matters: a directory without an owner file is being created, and one without a link is orphaned.
         Files.deleteIfExists(link);
+        Path folder = Files.createTempDirectory(memory, PREFIX);
         Files.createSymbolicLink(link, folder);
-        if (Files.exists(folder.resolve(OWNER))) {
-            empty(folder);
-        } else {
-            FileTree.delete(folder);
-            Files.createDirectory(folder, OwnerOnly.folder());
-        }
         Files.writeString(folder.resolve(OWNER), data.toString());
         return new SharedFolder(link, folder);
     }
@@ -72,30 +68,37 @@ public final class SharedFolder implements AutoCloseable {
     /** Removes the directories in shared memory that a killed node left behind. */
     public static void removeLeft(Path data) throws IOException {
         new RamDirectory(data).remove();
+        Optional<Path> left = linked(data);
+        if (left.isPresent()) {
+            new SharedFolder(DataLayout.sharedMemory(data), left.get()).remove();
+        }
+    }
+
+    /** After a reboot, another user could have taken the name. A copied data directory has the link too. */
+    private static Optional<Path> linked(Path data) throws IOException {
         Path link = DataLayout.sharedMemory(data);
-        if (!Files.isSymbolicLink(link)) {
-            return;
+        if (!Files.isSymbolicLink(link) || !Files.exists(link.resolve(OWNER))) {
+            return Optional.empty();
         }
         Path folder = Files.readSymbolicLink(link);
-        if (folder.getFileName().toString().startsWith(PREFIX) && Files.exists(folder.resolve(OWNER))) {
-            new SharedFolder(link, folder).remove();
+        if (!folder.getFileName().toString().startsWith(PREFIX) || !RamDirectory.isOwn(folder)) {
+            return Optional.empty();
         }
+        Path owner = Path.of(Files.readString(folder.resolve(OWNER)));
+        return Files.exists(owner) && Files.isSameFile(owner, data) ? Optional.of(folder) : Optional.empty();
     }
 
     Path path() {
         return folder;
     }
 
-    private static String hash(Path data) {
-        CRC32C crc = new CRC32C();
-        crc.update(data.toString().getBytes(StandardCharsets.UTF_8));
-        return HexFormat.of().toHexDigits((int) crc.getValue());
-    }
-
     private static void removeOrphans(Path memory) throws IOException {
         try (DirectoryStream<Path> folders = Files.newDirectoryStream(memory, PREFIX + "*")) {
             for (Path folder : folders) {
                 try {
+                    if (!RamDirectory.isOwn(folder)) {
+                        continue;
+                    }
                     Path link = DataLayout.sharedMemory(Path.of(Files.readString(folder.resolve(OWNER))));
                     if (!Files.isSymbolicLink(link)
                             || !Files.readSymbolicLink(link).equals(folder)) {

@@ -4,7 +4,10 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.stardust.chunk.file.ProcessUser;
+import dev.stardust.hypervisor.libc.OwnerOnly;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -67,6 +70,20 @@ class SharedFolderTest {
         Files.createDirectory(memory.resolve("stardust-being-made"));
         SharedFolder.create(dir.resolve("b"), memory).close();
         assertEquals(List.of(memory.resolve("stardust-being-made")), folders());
+    }
+
+    @Test
+    void aDirectoryOfAnotherUserIsNeverUsed() throws IOException {
+        assumeTrue(ProcessUser.isRoot(), "not run here: changing the owner needs root");
+        Path taken = SharedFolder.create(dir.resolve("a"), memory).path();
+        Files.setAttribute(taken, "unix:uid", 65_534);
+
+        try (SharedFolder own = SharedFolder.create(dir.resolve("a"), memory)) {
+            assertNotEquals(taken, own.path());
+            assertEquals(own.path(), Files.readSymbolicLink(dir.resolve("a/shared")));
+            assertFalse(OwnerOnly.isExposed(own.path()));
+        }
+        assertEquals(List.of(taken), folders());
     }
 
     @Test

@@ -1,12 +1,12 @@
 package dev.stardust.ops.cli.guest;
 
+import dev.stardust.hypervisor.libc.OwnerOnly;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliContext;
 import dev.stardust.ops.cli.CliException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 
 /** Fallback for {@code stardust cp} when a VM still runs an older guest agent that cannot pack and unpack files. */
 final class OlderAgentCopy {
@@ -40,7 +40,7 @@ final class OlderAgentCopy {
             Path file = Files.createTempFile("stardust-cp", "");
             file.toFile().deleteOnExit();
             try {
-                Files.copy(CliContext.current().in(), file, StandardCopyOption.REPLACE_EXISTING);
+                OwnerOnly.fill(file, CliContext.current().in());
                 new GuestFile(client, vm, path).upload(file);
             } finally {
                 Files.delete(file);

@@ -3,6 +3,7 @@ package dev.stardust.ops.cli.image;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.format.CheckedTar;
 import dev.stardust.chunk.format.Compressed;
+import dev.stardust.hypervisor.libc.OwnerOnly;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliContext;
 import dev.stardust.ops.cli.CliException;
@@ -15,7 +16,6 @@ import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardCopyOption;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.Callable;
@@ -60,7 +60,7 @@ public final class ImageLoadCommand implements Callable<Integer> {
         Path copy = Files.createTempFile("stardust-load-", ".tar");
         copy.toFile().deleteOnExit();
         try {
-            Files.copy(CliContext.current().in(), copy, StandardCopyOption.REPLACE_EXISTING);
+            OwnerOnly.fill(copy, CliContext.current().in());
             return load(copy);
         } finally {
             Files.delete(copy);
