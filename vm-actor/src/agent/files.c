@@ -2,6 +2,8 @@
 #include "files.h"
 
 #include "folders.h"
+#include "hotplug/job.h"
+#include "kept.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -69,28 +71,13 @@ void files_put(const struct frame *frame) {
     free(link);
 }
 
-static bool make_mount_point(char *path, bool directory) {
-    if (access(path, F_OK) == 0) {
-        return true;
-    }
-    if (directory) {
-        return folders_make(path);
-    }
-    char *slash = strrchr(path, '/');
-    *slash = 0;
-    bool has_parent = slash == path || folders_make(path);
-    *slash = '/';
-    int fd = has_parent ? open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644) : -1;
-    return fd >= 0 && close(fd) == 0;
-}
-
-static const char *mount_slot(uint64_t slot, char *path) {
+static const char *mount_slot(uint64_t slot, const char *path) {
     struct stat status;
     const char *source = stored(slot, NULL);
     if (source == NULL || stat(source, &status) < 0) {
         return "its content has not arrived";
     }
-    if (!make_mount_point(path, S_ISDIR(status.st_mode))) {
+    if (access(path, F_OK) < 0 && !(S_ISDIR(status.st_mode) ? folders_make : folders_make_file)(path)) {
         return "cannot create the mount point";
     }
     if (mount(source, path, NULL, MS_BIND, NULL) < 0) {
@@ -100,13 +87,39 @@ static const char *mount_slot(uint64_t slot, char *path) {
     return NULL;
 }
 
+static void mount_kept(const struct frame *frame) {
+    const char *source = stored(number_field(frame, T_VALUE, MAX_SLOTS), NULL);
+    if (source == NULL) {
+        job_exit(errno, "its content has not arrived");
+    }
+    kept_mount(source, job_text(frame, T_FOLDER), job_text(frame, T_PATH), number_field(frame, T_CODE, 0) != 0);
+}
+
+static void remember_kept(const struct frame *frame) { mounted[number_field(frame, T_VALUE, MAX_SLOTS)] = true; }
+
+/* The flag belongs to the file system, so it applies to the mounts of all slots. */
+static const char *protect_store(void) {
+    bool good = !has_store || mount(NULL, store, NULL, MS_REMOUNT | MS_RDONLY | MS_NOSUID | MS_NODEV, NULL) == 0;
+    return good ? NULL : "cannot make the files read-only";
+}
+
 void files_mount(const struct frame *frame) {
     uint64_t slot = number_field(frame, T_VALUE, MAX_SLOTS);
     char *path = text_field(frame, T_PATH);
-    errno = EINVAL;
-    const char *wrong = slot >= MAX_SLOTS || (path != NULL && *path != '/') ? "the request needs a slot and an absolute path"
-                        : path == NULL || mounted[slot]                     ? NULL
-                                                                            : mount_slot(slot, path);
+    struct field volume;
+    const char *wrong = NULL;
+    if (slot >= MAX_SLOTS || (path != NULL && *path != '/')) {
+        errno = EINVAL;
+        wrong = "the request needs a slot and an absolute path";
+    } else if (path == NULL) {
+        wrong = number_field(frame, T_MODE, 0) != 0 ? protect_store() : NULL;
+    } else if (!mounted[slot] && find_field(frame, T_FOLDER, &volume)) {
+        job_start(frame, mount_kept, remember_kept); /* A shared volume can block. */
+        free(path);
+        return;
+    } else if (!mounted[slot]) {
+        wrong = mount_slot(slot, path);
+    }
     if (wrong != NULL) {
         fail(frame->stream, errno, "%s", wrong);
     } else {

@@ -6,7 +6,10 @@
 
 /* Writes a part of a file, a directory or a symbolic link into a slot. */
 void files_put(const struct frame *frame);
-/* Mounts a slot at a path, once. Without a path, only reports whether the slot is mounted. */
+/*
+ * Mounts a slot at a path, once, or its copy in a volume. Without a path, reports whether the slot is mounted, and on request
+ * makes all slots read-only.
+ */
 void files_mount(const struct frame *frame);
 
 #endif

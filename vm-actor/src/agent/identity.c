@@ -3,6 +3,7 @@
 
 #include "cmdline.h"
 #include "deferred.h"
+#include "folders.h"
 #include "hold.h"
 #include "poll.h"
 #include "resolver.h"
@@ -45,6 +46,9 @@ static pid_t keygen_pid;
  * errno on failure.
  */
 static bool put_text(const char *path, const char *text, bool create) {
+    if (folders_is_mount_point(path)) {
+        return true;
+    }
     int fd = open(path, O_WRONLY | O_CLOEXEC | (create ? O_CREAT : 0), 0444);
     if (fd < 0) {
         return errno == EROFS || errno == ENOENT;

@@ -1,6 +1,8 @@
 #define _GNU_SOURCE
 #include "resolver.h"
 
+#include "folders.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -78,6 +80,9 @@ bool write_over(int fd, const char *text) {
 
 /* Writes a file. Returns whether all of the text was written. */
 static bool put(const char *file, int flags, const char *text) {
+    if (folders_is_mount_point(file)) {
+        return false;
+    }
     int fd = open(file, O_WRONLY | O_CREAT | O_CLOEXEC | flags, 0644);
     if (fd < 0) {
         if (errno != EROFS && errno != EEXIST && errno != ENOENT) {
@@ -139,7 +144,7 @@ static void write_hosts(bool in_place) {
         dprintf(2, "stardust-agent: %s is too large to update\n", hosts_path);
         return;
     }
-    if (in_place) {
+    if (in_place || folders_is_mount_point(hosts_path)) {
         put(hosts_path, 0, text);
         return;
     }

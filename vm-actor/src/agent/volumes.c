@@ -43,8 +43,8 @@ static bool is_at_or_below(const char *path, const char *folder) {
     return strncmp(path, folder, length) == 0 && (path[length] == 0 || path[length] == '/');
 }
 
-bool volume_is_place(const char *path) {
-    static const char *const system_folders[] = {"/proc", "/sys", "/dev", "/run"};
+static bool is_host_place(const char *path) {
+    static const char *const system_folders[] = {"/proc", "/sys", "/dev"};
     if (path == NULL || path[0] != '/' || strlen(path) >= MAX_PATH) {
         return false;
     }
@@ -61,8 +61,10 @@ bool volume_is_place(const char *path) {
             return false;
         }
     }
-    return true;
+    return strcmp(path, "/run") != 0;
 }
+
+bool volume_is_place(const char *path) { return is_host_place(path) && !is_at_or_below(path, "/run"); }
 
 /* A disk may appear shortly after the root disk. */
 static bool await_disk(const char *serial, char path[DEVICE_BYTES]) {
@@ -112,6 +114,29 @@ static const char *mount_folder(const char *tag, const char *path, bool read_onl
         nanosleep(&(struct timespec){.tv_nsec = STEP_MS * 1000000L}, NULL);
     }
     return NULL;
+}
+
+/* The host serves a directory that holds only the file. */
+static const char *mount_file(const char *tag, const char *path, bool read_only) {
+    if (in_container()) {
+        return folders_make_file(path) && container_mount(tag, path) ? NULL : "cannot mount a file there";
+    }
+    char directory[] = "/dev/.stardust-XXXXXX";
+    char file[sizeof directory + sizeof "/file"];
+    const char *wrong = hotplug_load(folder_type);
+    if (wrong != NULL || mkdtemp(directory) == NULL) {
+        return wrong != NULL ? wrong : "cannot create a directory in /dev";
+    }
+    snprintf(file, sizeof file, "%s/file", directory);
+    wrong = mount_folder(tag, directory, read_only);
+    if (wrong == NULL && !folders_bind_file(file, path, read_only)) {
+        wrong = "cannot mount a file there";
+    }
+    int error = errno;
+    umount2(directory, MNT_DETACH);
+    rmdir(directory);
+    errno = error;
+    return wrong;
 }
 
 /* Deleted files return their space to the host. Unused inode tables read as zeros already. */
@@ -200,7 +225,7 @@ void volume_mount(const struct frame *frame) {
     char *path = text_field(frame, T_PATH);
     bool read_only = number_field(frame, T_CODE, 0) != 0;
     struct volume *known = is_serial(serial) ? find(serial) : NULL;
-    if (!is_serial(serial) || !volume_is_place(path)) {
+    if (!is_serial(serial) || !(tag != NULL ? is_host_place : volume_is_place)(path)) {
         fail(frame->stream, EINVAL, "a mount request needs a disk serial number or a virtio-fs tag, and a valid mount point");
     } else if (known != NULL && strcmp(known->path, path) == 0) {
         done(frame->stream);
@@ -208,7 +233,10 @@ void volume_mount(const struct frame *frame) {
         fail(frame->stream, EBUSY, "the disk is already mounted, or too many volumes are mounted");
     } else {
         bool populates = tag == NULL && !read_only && number_field(frame, T_MODE, 0) != 0;
-        const char *wrong = populates ? mount_populated(serial, path) : mount_any(serial, path, tag != NULL, read_only);
+        bool is_file = tag != NULL && number_field(frame, T_MODE, 0) != 0;
+        const char *wrong = populates ? mount_populated(serial, path)
+                            : is_file ? mount_file(tag, path, read_only)
+                                      : mount_any(serial, path, tag != NULL, read_only);
         if (wrong != NULL) {
             fail(frame->stream, errno, "%s", wrong);
         } else {

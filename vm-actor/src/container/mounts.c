@@ -59,7 +59,10 @@ static void attach(int mounted, const char *path, bool read_only, const char *na
     };
     must(mount_setattr(mounted, "", AT_EMPTY_PATH | AT_RECURSIVE, &settings, sizeof settings),
          "use %s, whose file system must support id-mapped mounts", name);
-    must(move_mount(mounted, "", AT_FDCWD, new_directory(path), MOVE_MOUNT_F_EMPTY_PATH), "attach %s", name);
+    struct stat status;
+    must(fstat(mounted, &status), "examine %s", name);
+    must(S_ISDIR(status.st_mode) ? mkdir(path, 0755) : mknod(path, S_IFREG, 0), "create %s", path);
+    must(move_mount(mounted, "", AT_FDCWD, path, MOVE_MOUNT_F_EMPTY_PATH), "attach %s", name);
     close(mounted);
 }
 

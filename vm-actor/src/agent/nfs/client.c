@@ -94,6 +94,27 @@ static void prepare(const char *server, const char *export, const char *path, bo
     }
 }
 
+/* Returns false, and mounts nothing, unless the export is a regular file. */
+static bool mount_file(const char *server, const char *export, const char *path, bool read_only) {
+    char root[] = "/dev/.stardust-XXXXXX";
+    char file[sizeof root + PATH_MAX];
+    struct stat status;
+    if (mkdtemp(root) == NULL) {
+        job_exit(errno, "cannot create a directory in /dev: %s", strerror(errno));
+    }
+    mount_export(server, "/", root, 0);
+    snprintf(file, sizeof file, "%s%s", root, export);
+    bool is_file = lstat(file, &status) == 0 && S_ISREG(status.st_mode);
+    bool failed = is_file && !folders_bind_file(file, path, read_only);
+    int error = errno;
+    umount2(root, MNT_DETACH);
+    rmdir(root);
+    if (failed) {
+        job_exit(error, "cannot mount a file there: %s", strerror(error));
+    }
+    return is_file;
+}
+
 static void mount_shared(const struct frame *frame) {
     const char *server = job_text(frame, T_SERVER);
     const char *path = job_text(frame, T_PATH);
@@ -105,14 +126,17 @@ static void mount_shared(const struct frame *frame) {
     }
     /* As in Docker, a directory that the image lacks gives the volume neither files nor an owner. */
     bool populates = number_field(frame, T_MODE, 0) != 0 && access(path, F_OK) == 0;
-    if (!folders_make(path)) {
-        job_exit(errno, "cannot create the mount point: %s", strerror(errno));
-    }
     if (access("/sys/module/nfs", F_OK) < 0) {
         modules_of_image("nfsv4", NULL, NULL);
     }
     /* By default the host name identifies a client, and replicas can share it. */
     sysfs_write(job_text(frame, T_VALUE), "/sys/module/nfs/parameters/nfs4_unique_id");
+    if (subpath != NULL && mount_file(server, export, path, number_field(frame, T_CODE, 0) != 0)) {
+        return;
+    }
+    if (!folders_make(path)) {
+        job_exit(errno, "cannot create the mount point: %s", strerror(errno));
+    }
     if (populates || subpath != NULL) {
         prepare(server, export, path, populates);
     }

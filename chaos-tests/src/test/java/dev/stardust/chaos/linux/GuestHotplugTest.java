@@ -14,6 +14,7 @@ import dev.stardust.vm.agent.GuestAgent;
 import dev.stardust.vm.agent.GuestHotplug;
 import dev.stardust.vm.agent.GuestHotplug.Driver;
 import dev.stardust.vm.initramfs.Initramfs;
+import dev.stardust.vm.spec.FolderMount;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -201,7 +202,7 @@ class GuestHotplugTest {
             }
             addDevice("vhost-user-fs-pci,id=fs,chardev=fs,tag=host");
             for (String path : List.of("/first", "/second")) {
-                await(agent.mountFolder("host", path, false));
+                await(agent.mountFolder("host", new FolderMount("/host", path, false)));
                 assertEquals("", shell("cd " + path + "; pwd >>file; mkdir -p a; mount -t tmpfs t a"));
                 assertFails("mounted at " + path + "/a", hotplug.releaseFolder("host", path, 0));
                 shell("umount " + path + "/a");

@@ -1,6 +1,7 @@
 package dev.stardust.scheduler.actor;
 
 import dev.stardust.scheduler.actor.DeploymentPlan.Step;
+import dev.stardust.vm.spec.FolderMount;
 import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.spec.StartOrder;
 import dev.stardust.vm.spec.Startup;
@@ -9,6 +10,7 @@ import dev.stardust.vm.spec.VolumeMount;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -54,8 +56,10 @@ final class DeployOrder {
                 .collect(Collectors.toMap(VolumeMount::name, VolumeMount::readOnly, Boolean::logicalAnd));
         releasing = steps.stream()
                 .filter(step -> released(step)
-                        .anyMatch(volume -> onlyRead.containsKey(volume.name())
-                                && !(volume.readOnly() && onlyRead.get(volume.name()))))
+                                .anyMatch(volume -> onlyRead.containsKey(volume.name())
+                                        && !(volume.readOnly() && onlyRead.get(volume.name())))
+                        || (!droppedFolders(step).isEmpty()
+                                && kept.stream().anyMatch(other -> takesFolderOf(other, step))))
                 .toList();
         Set<String> releasers = releasing.stream().map(Step::vm).collect(Collectors.toSet());
         unmounting = steps.stream()
@@ -69,7 +73,8 @@ final class DeployOrder {
                 .map(VolumeMount::name)
                 .collect(Collectors.toSet());
         takingOver = kept.stream()
-                .filter(step -> volumes(step).anyMatch(volume -> taken.contains(volume.name())))
+                .filter(step -> volumes(step).anyMatch(volume -> taken.contains(volume.name()))
+                        || releasing.stream().anyMatch(other -> takesFolderOf(step, other)))
                 .toList();
         if (ordered) {
             findYielding(kept);
@@ -87,6 +92,10 @@ final class DeployOrder {
                 .forEach(step -> mounted(step)
                         .forEach(volume -> later.computeIfAbsent(volume.name(), name -> new ArrayList<>())
                                 .add(step)));
+        Set<Step> laterWriters = kept.stream()
+                .filter(step ->
+                        !step.has(Startup.Role.JOB) && !foldersBefore(step).isEmpty())
+                .collect(Collectors.toCollection(LinkedHashSet::new));
         for (List<Step> stage : stages) {
             List<Step> reached = stage.stream()
                     .filter(step -> step.change().kind() != VmChange.Kind.GONE)
@@ -94,16 +103,50 @@ final class DeployOrder {
             reached.stream().filter(step -> step.before() != null).forEach(step -> mounted(step)
                     .forEach(volume ->
                             later.getOrDefault(volume.name(), new ArrayList<>()).remove(step)));
+            reached.forEach(laterWriters::remove);
             reached.stream()
                     .filter(job -> job.has(Startup.Role.JOB) && !waitsForSchedule(job))
                     .forEach(job -> yielding.put(
                             job.vm(),
-                            volumes(job)
-                                    .flatMap(needed -> later.getOrDefault(needed.name(), List.of()).stream()
-                                            .filter(user -> mounted(user).anyMatch(needed::excludes)))
+                            Stream.concat(
+                                            volumes(job)
+                                                    .flatMap(needed ->
+                                                            later.getOrDefault(needed.name(), List.of()).stream()
+                                                                    .filter(user -> mounted(user)
+                                                                            .anyMatch(needed::excludes))),
+                                            laterWriters.stream()
+                                                    .filter(writer -> excludes(job, writer, foldersBefore(writer))))
                                     .distinct()
                                     .toList()));
         }
+    }
+
+    private static List<FolderMount> foldersBefore(Step step) {
+        return step.before() == null ? List.of() : step.before().spec().extras().folders();
+    }
+
+    /** Returns the host directories and files that a VM gives up in this deploy. */
+    private static List<FolderMount> droppedFolders(Step step) {
+        List<FolderMount> wanted = step.entry().spec().extras().folders();
+        if (step.change().kind() == VmChange.Kind.STOP) {
+            return wanted;
+        }
+        return foldersBefore(step).stream()
+                .filter(had -> step.change().restarts() && wanted.stream().noneMatch(had::excludes))
+                .toList();
+    }
+
+    private static boolean takesFolderOf(Step taker, Step giver) {
+        return taker.change().kind() != VmChange.Kind.GONE && excludes(taker, giver, droppedFolders(giver));
+    }
+
+    /** Whether the host would refuse to start a VM while {@code holder} has these mounts. */
+    private static boolean excludes(Step starting, Step holder, List<FolderMount> held) {
+        boolean oneKernel = Stream.of(starting.entry(), holder.before() == null ? holder.entry() : holder.before())
+                .allMatch(vm -> vm.spec().hypervisor().sharesHostLocks());
+        return !oneKernel
+                && starting.entry().spec().extras().folders().stream()
+                        .anyMatch(wanted -> held.stream().anyMatch(wanted::excludes));
     }
 
     /** Returns the volumes that an existing VM has until the deploy changes it. */
@@ -111,7 +154,7 @@ final class DeployOrder {
         return step.before().spec().extras().volumes().stream();
     }
 
-    /** Returns the existing VMs that must stop while one of these jobs runs, because it needs their volumes. */
+    /** Returns the existing VMs that must stop while one of these jobs runs, because it needs their volumes or host directories. */
     List<Step> yieldingTo(Stream<Step> jobs) {
         return jobs.flatMap(job -> yielding.getOrDefault(job.vm(), List.of()).stream())
                 .distinct()

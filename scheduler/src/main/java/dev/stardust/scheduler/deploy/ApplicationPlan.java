@@ -7,6 +7,7 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.catalog.RolloutEntry;
 import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.FolderWriters;
 import dev.stardust.vm.spec.StartOrder;
 import dev.stardust.vm.spec.Startup;
 import dev.stardust.vm.spec.Update;
@@ -38,6 +39,7 @@ public final class ApplicationPlan {
                             + deployment
                             + "' or 'stardust deployment rollback " + deployment + "' first");
         }
+        requireSingleWriters(wanted);
         StartOrder order = new StartOrder(wanted.stream().map(VmEntry::ruled));
         for (VmEntry vm : wanted) {
             Workload workload = vm.spec().workload();
@@ -55,6 +57,22 @@ public final class ApplicationPlan {
                         "the job " + vm.spec().name() + " has no command, and neither has its image: set 'command'");
             }
         }
+    }
+
+    private static void requireSingleWriters(List<VmEntry> wanted) {
+        writersOf(wanted).firstConflict().ifPresent(conflict -> {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    conflict
+                            + ". Use a shared volume, or set 'readOnly: true' in a mount. If the programs need no locks, set 'locks: false'");
+        });
+    }
+
+    private static FolderWriters writersOf(List<VmEntry> vms) {
+        FolderWriters writers = new FolderWriters();
+        vms.forEach(vm -> writers.add(
+                vm.spec().name(), vm.spec().hypervisor(), vm.ruled(), vm.spec().extras()));
+        return writers;
     }
 
     /** The last revision of a halted deploy may depend on a job that has failed. */
@@ -104,7 +122,7 @@ public final class ApplicationPlan {
 
     /**
      * Returns the extra replicas that serve while the others restart. A replica with a writable volume gets none, because
-     * the extra one would not have its data.
+     * the extra one would not have its data. Nor does a replica whose host directory admits only one writer.
      *
      * @param update may be null
      * @param restarts whether the deploy restarts the VM at this index of {@code wanted}
@@ -121,9 +139,11 @@ public final class ApplicationPlan {
             }
             Startup startup = vm.ruled().startup();
             int number = counts.merge(startup.entry(), 1, Integer::sum);
-            if (number <= update.surge()) {
-                extra.add(vm.with(vm.spec().named(Startup.surgeName(vm.replicaGroupOrGuess(), number)))
-                        .under(vm.ruled().toBuilder().startup(startup.surging()).build()));
+            VmEntry added = vm.with(vm.spec().named(Startup.surgeName(vm.replicaGroupOrGuess(), number)))
+                    .under(vm.ruled().toBuilder().startup(startup.surging()).build());
+            if (number <= update.surge()
+                    && writersOf(List.of(vm, added)).firstConflict().isEmpty()) {
+                extra.add(added);
             }
         }
         return extra;

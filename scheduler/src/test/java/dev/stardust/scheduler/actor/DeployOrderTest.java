@@ -95,6 +95,41 @@ final class DeployOrderTest {
     }
 
     @Test
+    void writersOfAHostDirectoryTakeTurns() {
+        String mount = "image: a, volumes: [{folder: /srv, path: /d}]";
+        List<VmEntry> vms = DeploymentSpec.parse(
+                        "d.yaml",
+                        "{name: d, vms: [{name: job, job: true, %s}, {name: db, dependsOn: {job: completed}, %1$s}, {name: next, %1$s}]}"
+                                .formatted(mount))
+                .vms()
+                .stream()
+                .map(vm -> VmEntry.of(
+                        vm,
+                        ResolvedSpec.builder()
+                                .name(vm.name())
+                                .extras(vm.extras())
+                                .build(),
+                        "d",
+                        ""))
+                .toList();
+
+        add(vms.get(0), RESTART);
+        add(vms.get(1), SAME);
+        DeploymentSteps again = new DeploymentSteps(plan, null, true, false, step -> false);
+        assertEquals(
+                List.of("YIELD db", "RUN_AS job"),
+                rounds(again, again.begin(), "").subList(0, 2));
+
+        plan.clear();
+        add(vms.get(1), STOP);
+        add(vms.get(2), NEW);
+        DeploymentSteps renamed = new DeploymentSteps(plan, null, true, false, step -> false);
+        assertEquals(
+                List.of("STOP db", "START next"),
+                rounds(renamed, renamed.begin(), "").subList(0, 2));
+    }
+
+    @Test
     void aFailedJobHaltsEvenAnUpdateThatWouldRollBack() {
         DeploymentSteps steps = steps("update: {}", RESTART, SAME, NEW);
 

@@ -4,6 +4,7 @@ import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.cluster.background.BlockingTasks;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.folder.FolderLocks;
 import dev.stardust.vm.hotplug.ChangeJournal;
 import dev.stardust.vm.hotplug.HotplugHost;
 import dev.stardust.vm.layout.DataLayout;
@@ -65,6 +66,7 @@ public final class HostServices implements SpareMachines.Host {
     final MachineRequests requests;
     final Hibernation hibernation;
     final Drivers drivers;
+    private final FolderLocks folderLocks = new FolderLocks();
 
     volatile Consumer<HostActor.BackgroundRequest> queues = HostActor.BackgroundRequest::refuse;
     volatile Care care = Care.NONE;
@@ -187,6 +189,10 @@ public final class HostServices implements SpareMachines.Host {
         return drivers;
     }
 
+    public FolderLocks folderLocks() {
+        return folderLocks;
+    }
+
     public Care care() {
         return care;
     }
@@ -287,6 +293,7 @@ public final class HostServices implements SpareMachines.Host {
                 replicas,
                 diskReplicas,
                 mirrors,
+                folderLocks,
                 this::runningVms);
     }
 

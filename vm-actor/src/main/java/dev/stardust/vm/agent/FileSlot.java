@@ -1,5 +1,6 @@
 package dev.stardust.vm.agent;
 
+import dev.stardust.vm.spec.SecretUse;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.concurrent.CompletionStage;
@@ -51,8 +52,18 @@ public record FileSlot(GuestAgent agent, int slot) {
         } while (part.length == PART_BYTES);
     }
 
-    public CompletionStage<Void> mount(String path) {
-        return agent.ask(MOUNT_FILE, fields().add(AgentFields.PATH, path)).thenAccept(response -> {});
+    public CompletionStage<Void> mount(SecretUse.GuestFile file) {
+        AgentFields fields = fields().add(AgentFields.PATH, file.path());
+        if (file.keptIn() != null) {
+            fields.add(AgentFields.FOLDER, file.keptIn()).add(AgentFields.CODE, file.readOnly() == null ? 0 : 1);
+        }
+        return agent.ask(MOUNT_FILE, fields).thenAccept(response -> {});
+    }
+
+    /** Makes all slots read-only, so that no write goes to a copy. Later mounts cannot create their mount points in a slot. */
+    public static CompletionStage<Void> protectAll(GuestAgent agent) {
+        return agent.ask(MOUNT_FILE, new FileSlot(agent, 0).fields().add(AgentFields.MODE, 1))
+                .thenAccept(response -> {});
     }
 
     private AgentFields fields() {

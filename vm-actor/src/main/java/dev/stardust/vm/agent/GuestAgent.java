@@ -1,5 +1,6 @@
 package dev.stardust.vm.agent;
 
+import dev.stardust.vm.spec.FolderMount;
 import dev.stardust.vm.spec.GuestSetup;
 import dev.stardust.vm.spec.ResourceLimit;
 import dev.stardust.vm.spec.SharedMount;
@@ -143,7 +144,7 @@ public final class GuestAgent implements AutoCloseable {
      * @param serial the disk's serial number
      */
     public CompletionStage<Void> mountVolume(String serial, String path, boolean readOnly) {
-        return mount(AgentFields.NAME, serial, path, readOnly);
+        return done(MOUNT_VOLUME, mountFields(AgentFields.NAME, serial, path, readOnly));
     }
 
     /** Like the method above, and fills an empty volume if the mount asks for that. Internal: not part of the supported API. */
@@ -159,12 +160,15 @@ public final class GuestAgent implements AutoCloseable {
     }
 
     /**
-     * Mounts a host directory in the guest, like {@link #mountVolume}.
+     * Mounts a directory or a file of the host in the guest, like {@link #mountVolume}.
      *
      * @param tag its virtio-fs tag
      */
-    public CompletionStage<Void> mountFolder(String tag, String path, boolean readOnly) {
-        return mount(AgentFields.FOLDER, tag, path, readOnly);
+    public CompletionStage<Void> mountFolder(String tag, FolderMount mount) {
+        return done(
+                MOUNT_VOLUME,
+                mountFields(AgentFields.FOLDER, tag, mount.path(), mount.readOnly())
+                        .add(AgentFields.MODE, mount.file() == null ? 0 : 1));
     }
 
     /** Mounts the VM's persistent memory, unless the guest did so during its boot. */
@@ -189,10 +193,8 @@ public final class GuestAgent implements AutoCloseable {
         return done(MOUNT_SHARED, mount.subpath() == null ? fields : fields.add(AgentFields.FOLDER, mount.subpath()));
     }
 
-    private CompletionStage<Void> mount(int by, String what, String path, boolean readOnly) {
-        return done(
-                MOUNT_VOLUME,
-                new AgentFields().add(by, what).add(AgentFields.PATH, path).add(AgentFields.CODE, readOnly ? 1 : 0));
+    private static AgentFields mountFields(int by, String what, String path, boolean readOnly) {
+        return new AgentFields().add(by, what).add(AgentFields.PATH, path).add(AgentFields.CODE, readOnly ? 1 : 0);
     }
 
     /**

@@ -23,6 +23,7 @@ import dev.stardust.vm.network.ClusterInterface;
 import dev.stardust.vm.network.PortForward;
 import dev.stardust.vm.network.PublishedPort;
 import dev.stardust.vm.spec.Boot;
+import dev.stardust.vm.spec.FolderMount;
 import dev.stardust.vm.spec.Hardware;
 import dev.stardust.vm.spec.HealthCheck;
 import dev.stardust.vm.spec.Hypervisor;
@@ -115,7 +116,7 @@ public record PackedVm(
             List<String> paths = folders.stream()
                     .map(path -> path.replaceFirst(":ro\\z", ""))
                     .toList();
-            require(paths.stream().allMatch(path -> VolumeMount.wrongPath(path).isEmpty()));
+            require(paths.stream().allMatch(path -> FolderMount.wrongPath(path).isEmpty()));
             require(Set.copyOf(paths).size() == paths.size());
         }
 

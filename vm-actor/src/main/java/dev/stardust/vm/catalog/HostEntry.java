@@ -3,7 +3,9 @@ package dev.stardust.vm.catalog;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.WireVersion;
 import dev.stardust.cluster.security.TlsStage;
+import dev.stardust.vm.spec.FolderMount;
 import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.spec.SecretUse;
 import dev.stardust.vm.spec.Shape;
 import dev.stardust.vm.spec.Workload;
 import java.util.List;
@@ -150,6 +152,11 @@ public record HostEntry(
             new Feature(STORAGE_LEVEL, "deduplication", vm -> vm.extras().setsDedup()),
             new Feature(SIZES_LEVEL, "volumes of more than 256 GiB", vm -> vm.extras().volumes().stream()
                     .anyMatch(volume -> volume.sizeMib() > FORMER_VOLUME_MIB)),
+            new Feature(
+                    SAFE_DEFAULTS_LEVEL,
+                    "bound files and mounts without locks",
+                    vm -> vm.extras().folders().stream().anyMatch(FolderMount::needsSafeDefaults)
+                            || workloadOf(vm).secretUses().stream().anyMatch(SecretUse::isKeptInVolume)),
             new Feature(SERVICES_LEVEL, "log settings", vm -> vm.extras().log() != null),
             new Feature(SERVICES_LEVEL, "shared volumes", vm -> vm.extras().usesNfs()),
             new Feature(

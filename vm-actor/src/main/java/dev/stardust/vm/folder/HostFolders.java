@@ -31,12 +31,19 @@ public final class HostFolders {
     /**
      * Bind-mounts $1 at $2 in a private mount namespace, read-only if $3 is ro, and runs the remaining arguments. Not
      * every virtiofsd can make submounts read-only itself. The private /run gives QEMU's virtiofsd a writable place for
-     * its lock files that needs no cleanup.
+     * its lock files that needs no cleanup. A file becomes the only entry of a read-only directory, which hides its siblings.
      */
     private static final String AT_PLACE =
             """
             set -e
-            mount --rbind "$1" "$2"
+            if [ -d "$1" ]; then
+              mount --rbind "$1" "$2"
+            else
+              mount -t tmpfs -o mode=0755 tmpfs "$2"
+              : >"$2/file"
+              mount --bind "$1" "$2/file"
+              mount -o remount,bind,ro "$2"
+            fi
             if [ "$3" = ro ]; then
               while read -r _ _ _ _ at _; do
                 at=$(printf %b "$at")
@@ -102,23 +109,24 @@ public final class HostFolders {
         }
     }
 
-    /** Returns the directory of a mount, which must exist. Internal: not part of the supported API. */
-    public static Path directory(FolderMount mount) throws IOException {
-        Path folder = Path.of(mount.folder());
-        if (!Files.isDirectory(folder)) {
-            throw new IOException(
-                    Files.exists(folder)
-                            ? folder
-                                    + " is not a directory: share its parent directory, or copy the file with 'stardust cp'"
-                            : "the directory " + folder
-                                    + " does not exist on the VM's host, or the node cannot access it: create it first");
+    /** Returns the directory or the file of a mount, which must exist. */
+    public static Path source(FolderMount mount) throws IOException {
+        Path source = Path.of(mount.folder());
+        String type = mount.file() == null ? "directory" : "file";
+        if (!Files.exists(source)) {
+            throw new IOException("the " + type + " " + source
+                    + " does not exist on the VM's host, or the node cannot access it: create it first");
         }
-        return folder;
+        if (mount.file() == null ? !Files.isDirectory(source) : !Files.isRegularFile(source)) {
+            throw new IOException(
+                    source + " is not a " + type + ": a VM can share a directory, or a regular file with 'type: file'");
+        }
+        return source;
     }
 
     private static void start(Virtiofsd program, Path vm, String tag, FolderMount mount, boolean mapsLayers)
             throws IOException {
-        Path folder = directory(mount);
+        Path folder = source(mount);
         Path place = Files.createDirectories(vm.resolve(tag));
         Path socket = vm.resolve(tag + SOCKET);
         Files.deleteIfExists(socket);

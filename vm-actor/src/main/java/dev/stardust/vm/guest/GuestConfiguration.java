@@ -3,6 +3,7 @@ package dev.stardust.vm.guest;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.vm.agent.AgentException;
+import dev.stardust.vm.agent.FileSlot;
 import dev.stardust.vm.agent.GuestAgent;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SavedState;
@@ -153,21 +154,29 @@ final class GuestConfiguration {
             String tag = HostFolders.tag(spec.extras(), folder);
             mounts.add(new Mount(
                     folder.path(),
-                    "host directory " + folder.folder(),
-                    () -> agent.mountFolder(tag, folder.path(), folder.readOnly())));
+                    (folder.file() == null ? "host directory " : "host file ") + folder.folder(),
+                    () -> agent.mountFolder(tag, folder)));
         }
         if (spec.extras().persistentMemory() != null) {
             mounts.add(new Mount("/run/persistent", "the persistent memory", agent::mountPersistentMemory));
         }
         List<SecretUse> files = files(spec);
+        List<Mount> inVolumes = new ArrayList<>();
         for (SecretUse use : files) {
-            mounts.add(new Mount(
-                    use.file().path(), "secret " + use.secret(), () -> secrets.mount(agent, files.indexOf(use), use)));
+            (use.isKeptInVolume() ? inVolumes : mounts)
+                    .add(new Mount(
+                            use.file().path(),
+                            "secret " + use.secret(),
+                            () -> secrets.mount(agent, files.indexOf(use), use)));
         }
         mounts.sort(Comparator.comparing(Mount::path));
+        mounts.addAll(inVolumes);
         CompletionStage<Void> mounted = GuestDevices.activate(agent, spec, network);
         for (Mount mount : mounts) {
             mounted = mounted.thenCompose(before -> mount.make());
+        }
+        if (!files.isEmpty()) {
+            mounted = mounted.thenCompose(all -> FileSlot.protectAll(agent));
         }
         Workload workload = spec.workload();
         return asksAgent(workload)

@@ -116,7 +116,7 @@ record GuestSecrets(SecretStore store, Executor threads) {
                         : CompletableFuture.supplyAsync(
                                         () -> read(use, (stored, value) -> send(slot, use.file(), stored, value)),
                                         threads)
-                                .thenCompose(sent -> slot.mount(use.file().path())));
+                                .thenCompose(sent -> slot.mount(use.file())));
     }
 
     private static Void send(FileSlot slot, SecretUse.GuestFile file, SecretVersion stored, InputStream value)

@@ -1,5 +1,6 @@
 package dev.stardust.vm.hotplug;
 
+import dev.stardust.vm.folder.FolderLocks;
 import dev.stardust.vm.mirror.host.HostMirrors;
 import dev.stardust.vm.start.DiskGrowth;
 import dev.stardust.vm.start.FreePorts;
@@ -24,4 +25,5 @@ public record HotplugHost(
         Optional<VolumeReplicator> replicas,
         Optional<DiskReplicator> diskReplicas,
         Optional<HostMirrors> mirrors,
+        FolderLocks folderLocks,
         FreePorts.RunningVms running) {}

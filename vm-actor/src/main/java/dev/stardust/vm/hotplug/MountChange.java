@@ -106,10 +106,15 @@ record MountChange(LiveVm vm) {
                         vm.hardware().withLayout(vm.layout().withDevice(tag)).withFolders(numbers))
                 .withFolders(Stream.concat(vm.spec().extras().folders().stream(), Stream.of(folder))
                         .toList());
-        vm.inGuest(guest -> guest.prepare(GuestHotplug.Driver.FOLDER));
-        stopUnusedServers();
-        new HostFolders().add(vm.directory(), tag, folder, vm.hardware().windowMib() > 0);
-        vm.attach(next, () -> mount(tag, folder), () -> release(tag, folder));
+        vm.host.folderLocks().acquire(next);
+        try {
+            vm.inGuest(guest -> guest.prepare(GuestHotplug.Driver.FOLDER));
+            stopUnusedServers();
+            new HostFolders().add(vm.directory(), tag, folder, vm.hardware().windowMib() > 0);
+            vm.attach(next, () -> mount(tag, folder), () -> release(tag, folder));
+        } finally {
+            vm.host.folderLocks().adopt(vm.spec());
+        }
         vm.report("mounted host directory " + folder.folder() + " at " + folder.path());
     }
 
@@ -123,11 +128,12 @@ record MountChange(LiveVm vm) {
                         .filter(other -> !other.equals(folder))
                         .toList());
         vm.detach(next, () -> release(tag, folder), () -> mount(tag, folder));
+        vm.host.folderLocks().adopt(next);
         vm.report("unmounted and detached host directory " + folder.folder());
     }
 
     private void mount(String tag, FolderMount folder) {
-        vm.withAgent(agent -> agent.mountFolder(tag, folder.path(), folder.readOnly()));
+        vm.withAgent(agent -> agent.mountFolder(tag, folder));
     }
 
     private void release(String tag, FolderMount folder) {

@@ -76,9 +76,7 @@ public record CloneSettings(
     }
 
     public static List<FolderMount> readOnly(List<FolderMount> folders) {
-        return folders.stream()
-                .map(mount -> new FolderMount(mount.folder(), mount.path(), true))
-                .toList();
+        return folders.stream().map(FolderMount::asReadOnly).toList();
     }
 
     private VmSpec.Network confined(VmSpec.Network network, VmSpec vm, String prefix) {

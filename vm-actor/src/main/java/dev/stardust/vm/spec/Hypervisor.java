@@ -39,6 +39,11 @@ public enum Hypervisor {
         };
     }
 
+    /** Returns whether the guests share the host's kernel, and so its file locks. Internal: not part of the supported API. */
+    public boolean sharesHostLocks() {
+        return !driver().has(Capability.BOOTS_KERNEL);
+    }
+
     /** Returns whether the hypervisor is known and has the capability. Internal: not part of the supported API. */
     public boolean has(Capability capability) {
         return this != AUTO && driver().has(capability);

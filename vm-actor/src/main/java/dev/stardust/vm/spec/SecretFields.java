@@ -101,6 +101,13 @@ final class SecretFields {
             } else if (!paths.add(path) && !path.isEmpty()) {
                 file.error("path", "another file is already mounted at " + path);
             }
+            String keptIn = file.text("keptIn", null, PATH, "the mount point of a volume");
+            boolean readOnly = file.flag("readOnly", keptIn == null);
+            if (!readOnly && keptIn == null) {
+                file.error(
+                        "readOnly",
+                        "writes to a file in memory would be lost: set 'keptIn' to the mount point of a volume");
+            }
             uses.add(SecretUse.of(
                     file.requiredText("secret", SecretUse.REFERENCE, REFERENCE_RULE),
                     null,
@@ -108,9 +115,25 @@ final class SecretFields {
                             path,
                             Integer.parseInt(file.text("mode", "0444", MODE, "octal permissions like 0640"), 8),
                             file.wholeNumber("uid", 0, 0, MAX_ID),
-                            file.wholeNumber("gid", 0, 0, MAX_ID))));
+                            file.wholeNumber("gid", 0, 0, MAX_ID),
+                            keptIn,
+                            readOnly && keptIn != null ? true : null)));
             file.finish();
         }
+    }
+
+    /** Each file needs a volume of its own, because the volume's entries have fixed names. */
+    static void requireVolumes(FieldReader in, Extras extras, Workload workload) {
+        Set<String> free = new HashSet<>();
+        extras.volumes().stream().filter(mount -> !mount.readOnly()).forEach(mount -> free.add(mount.path()));
+        extras.shares().stream().filter(mount -> !mount.readOnly()).forEach(mount -> free.add(mount.path()));
+        workload.secretUses().stream()
+                .filter(SecretUse::isKeptInVolume)
+                .filter(use -> !free.remove(use.file().keptIn()))
+                .forEach(use -> in.error(
+                        "files",
+                        "'keptIn' of " + use.file().path()
+                                + " must be the mount point of a writable volume that keeps no other file"));
     }
 
     /** Reads the secret of {@code envFrom}. */

@@ -1,5 +1,6 @@
 package dev.stardust.vm.spec;
 
+import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import java.util.regex.Pattern;
 
@@ -27,8 +28,14 @@ public record SecretUse(String secret, String version, String name, GuestFile fi
 
     static final Pattern REFERENCE = Pattern.compile(VERSIONED.pattern() + "|" + NAME.pattern());
 
-    /** Where a value is mounted. The mode and the owner apply to a file; those in a directory are kept. */
-    public record GuestFile(String path, int mode, int uid, int gid) {}
+    /**
+     * Where a value is mounted. The mode and the owner apply to a file; those in a directory are kept.
+     *
+     * @param keptIn the mount point of the volume that keeps the guest's writes to the file; null for a read-only copy in memory
+     * @param readOnly true if this VM only reads the file in that volume, otherwise null
+     */
+    @JsonInclude(JsonInclude.Include.NON_NULL)
+    public record GuestFile(String path, int mode, int uid, int gid, String keptIn, Boolean readOnly) {}
 
     /** Creates a use of a single value. */
     public SecretUse(String secret, String version, String name, GuestFile file) {
@@ -57,6 +64,12 @@ public record SecretUse(String secret, String version, String name, GuestFile fi
     /** Whether the value takes the place of a variable's value or of an argument. */
     public boolean replacesText() {
         return name == null && file == null;
+    }
+
+    /** Whether the value is only the source of a file that a volume keeps. */
+    @JsonIgnore
+    public boolean isKeptInVolume() {
+        return file != null && file.keptIn() != null;
     }
 
     /** Returns the text that stands for the value in a {@link Workload}, which is also what users see. */

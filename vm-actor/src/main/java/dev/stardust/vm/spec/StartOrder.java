@@ -128,6 +128,22 @@ public final class StartOrder {
                         : awaited.get(startup.entry()));
     }
 
+    /** Whether {@code job} has finished before {@code other} starts, because {@code other} depends on it, also indirectly. */
+    public boolean finishesBefore(Rules job, Rules other) {
+        if (job.startup() == null
+                || job.startup().role() != Startup.Role.JOB
+                || job.schedule() != null
+                || other.startup() == null) {
+            return false;
+        }
+        Set<String> reached = new HashSet<>();
+        Deque<String> open = new ArrayDeque<>(List.of(other.startup().entry()));
+        while (!open.isEmpty()) {
+            needs(open.remove()).stream().filter(reached::add).forEach(open::add);
+        }
+        return reached.contains(job.startup().entry());
+    }
+
     /** Returns the entries of a cycle, with the first one repeated at the end; empty if there is none. */
     List<String> cycle() {
         Set<String> path = new LinkedHashSet<>();

@@ -97,6 +97,7 @@ final class VmFields {
         Workload workload = WorkloadFields.read(in);
         RuntimeFields.requireSupported(in, hypervisor, extras, workload);
         requireNoneHidden(in, extras, workload);
+        SecretFields.requireVolumes(in, extras, workload);
         rules = rules.toBuilder().startup(Startup.read(in, name, rules)).build();
         SnapshotPolicy snapshots = SnapshotPolicy.read(in);
         if (snapshots != null && (!extras.folders().isEmpty() || boot.protocol() == BootSpec.Protocol.BIOS)) {

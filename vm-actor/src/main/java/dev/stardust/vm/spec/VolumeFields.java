@@ -4,6 +4,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
+import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
 
 /**
@@ -17,6 +18,7 @@ record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders, List<S
     private static final Pattern SUBPATH = Pattern.compile("(?!(.*/)?\\.{0,2}(/|$))[^\\p{Cntrl}]{1,1024}");
 
     static final Pattern DURABILITY = Pattern.compile("local|replicated");
+    private static final Pattern TYPE = Pattern.compile("directory|file");
     private static final Pattern ANY = Pattern.compile("[^\\x00]{0,4096}");
 
     /** Reads the field. Errors are recorded in the reader. */
@@ -64,7 +66,12 @@ record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders, List<S
         if (fields.has("name")) {
             fields.error("name", "set either 'name' (a named volume) or 'folder' (a host directory), not both");
         }
-        FolderMount mount = new FolderMount(folder, path(fields), fields.flag("readOnly", false));
+        FolderMount mount = new FolderMount(
+                folder,
+                path(fields, FolderMount::wrongPath),
+                fields.flag("readOnly", false),
+                fields.text("type", "directory", TYPE, "directory or file").equals("file") ? true : null,
+                fields.flag("locks", true) ? null : false);
         fields.finish();
         return mount;
     }
@@ -86,7 +93,7 @@ record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders, List<S
         }
         VolumeMount volume = new VolumeMount(
                 name,
-                path(fields),
+                path(fields, VolumeMount::wrongPath),
                 fields.flag("readOnly", false),
                 sizeMib(fields),
                 null,
@@ -106,9 +113,9 @@ record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders, List<S
         return volume;
     }
 
-    private static String path(FieldReader fields) {
+    private static String path(FieldReader fields, UnaryOperator<String> wrong) {
         String path = fields.requiredText("path", ANY, "the mount point in the guest");
-        note(fields, "path", path.isEmpty() ? "" : VolumeMount.wrongPath(path));
+        note(fields, "path", path.isEmpty() ? "" : wrong.apply(path));
         return path;
     }
 

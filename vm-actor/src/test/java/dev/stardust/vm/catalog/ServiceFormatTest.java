@@ -3,6 +3,8 @@ package dev.stardust.vm.catalog;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.spec.FolderMount;
+import dev.stardust.vm.spec.SecretUse;
 import dev.stardust.vm.spec.VmSpec;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -38,6 +40,22 @@ final class ServiceFormatTest {
                 "setup":{"ulimits":{"core":{"soft":1,"hard":2}},"sysctls":{"vm.a":"b"}},"stored":[{"secret":"s",\
                 "variables":true}]}""",
                 vm.workload());
+    }
+
+    @Test
+    void boundFilesHaveTheirGoldenText() {
+        assertGolden(
+                """
+                {"folder":"/a","path":"/b","readOnly":false}""",
+                new FolderMount("/a", "/b", false));
+        assertGolden(
+                """
+                {"folder":"/a","path":"/b","readOnly":false,"file":true,"locks":false}""",
+                new FolderMount("/a", "/b", false, true, false));
+        assertGolden(
+                """
+                {"path":"/b","mode":420,"uid":1,"gid":2,"keptIn":"/v","readOnly":true}""",
+                new SecretUse.GuestFile("/b", 0644, 1, 2, "/v", true));
     }
 
     @Test

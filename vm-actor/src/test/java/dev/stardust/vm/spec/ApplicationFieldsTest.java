@@ -160,9 +160,12 @@ final class ApplicationFieldsTest {
                 List.of(
                         new SecretUse("key", null, null, null),
                         new SecretUse("key", "0123456789ab", "new", null),
-                        new SecretUse("conf", null, null, new SecretUse.GuestFile("/etc/a.conf", 0640, 5, 0))),
+                        new SecretUse(
+                                "conf", null, null, new SecretUse.GuestFile("/etc/a.conf", 0640, 5, 0, null, null))),
                 workload.secretUses());
         assertEquals(workload, Json.read(Json.write(workload), Workload.class));
+        assertRefused("would be lost", "vms: [{name: a, files: [{path: /a, secret: s, readOnly: false}]}]");
+        assertRefused("a writable volume", "vms: [{name: a, files: [{path: /a, secret: s, keptIn: /v}]}]");
         assertRefused("would hide the file", "vms: [{name: a, tmpfs: [/etc], files: [{path: /etc/a, secret: s}]}]");
         assertRefused("cannot contain", "vms: [{name: a, files: [{path: /etc/../proc/a, secret: s}]}]");
     }

@@ -3,6 +3,7 @@ package dev.stardust.vm.actor.hook;
 import dev.stardust.cluster.background.BlockingTasks.Step;
 import dev.stardust.vm.actor.HostServices;
 import dev.stardust.vm.actor.VmHook;
+import dev.stardust.vm.actor.VmRecord;
 import dev.stardust.vm.folder.HostFolders;
 import dev.stardust.vm.start.Preparation;
 import dev.stardust.vm.worker.RemoteMachine;
@@ -21,12 +22,38 @@ record HostDirectoryHook(HostServices host) implements VmHook {
     /** A server to which no machine has connected would wait forever. */
     @Override
     public CompletionStage<RemoteMachine> start(Start start, Function<Start, CompletionStage<RemoteMachine>> next) {
+        String vm = start.vm().name();
         if (start.vm().spec().extras().folders().isEmpty()) {
+            host.folderLocks().release(vm);
             return next.apply(start);
         }
-        return next.apply(start).exceptionallyCompose(failure -> host.blocking()
-                .run(() -> SERVERS.stop(host.directory(start.vm().name())))
-                .thenCompose(stopped -> CompletableFuture.failedFuture(failure)));
+        return host.blocking()
+                .run(() -> host.folderLocks().acquire(start.vm().spec()))
+                .thenCompose(locked -> next.apply(start))
+                .exceptionallyCompose(failure -> host.blocking()
+                        .run(() -> stopServing(vm))
+                        .thenCompose(stopped -> CompletableFuture.failedFuture(failure)));
+    }
+
+    private void stopServing(String vm) throws IOException {
+        SERVERS.stop(host.directory(vm));
+        host.folderLocks().release(vm);
+    }
+
+    @Override
+    public VmRecord recover(VmRecord vm, boolean running) {
+        if (running) {
+            host.folderLocks().adopt(vm.spec());
+        }
+        return vm;
+    }
+
+    @Override
+    public void release(VmRecord vm, Step next) throws IOException {
+        if (vm.state().rests()) {
+            host.folderLocks().release(vm.name());
+        }
+        next.run();
     }
 
     @Override
@@ -38,7 +65,7 @@ record HostDirectoryHook(HostServices host) implements VmHook {
 
     @Override
     public void delete(String vm, Step next) throws IOException {
-        SERVERS.stop(host.directory(vm));
+        stopServing(vm);
         next.run();
     }
 }

@@ -73,7 +73,7 @@ final class ShimCommand {
             add(
                     "directory",
                     HostFolders.tag(plan.spec().extras(), mount),
-                    HostFolders.directory(mount),
+                    HostFolders.source(mount),
                     mount.readOnly() ? "ro" : "rw");
         }
     }

@@ -1,0 +1,76 @@
+package dev.stardust.vm.folder;
+
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.spec.FolderMount;
+import dev.stardust.vm.spec.Hypervisor;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+final class FolderLocksTest {
+    @TempDir
+    Path host;
+
+    private final FolderLocks locks = new FolderLocks();
+
+    @BeforeEach
+    void createDirectories() throws IOException {
+        Files.createDirectories(host.resolve("data/in"));
+        Files.createDirectories(host.resolve("data2"));
+        Files.createSymbolicLink(host.resolve("link"), host.resolve("data/in"));
+    }
+
+    private FolderMount writing(String path) {
+        return new FolderMount(host.resolve(path).toString(), "/m", false);
+    }
+
+    private static ResolvedSpec spec(String name, Hypervisor hypervisor, FolderMount mount) {
+        return ResolvedSpec.builder().name(name).hypervisor(hypervisor).build().withFolders(List.of(mount));
+    }
+
+    private void start(String name, FolderMount mount) {
+        locks.acquire(spec(name, Hypervisor.AUTO, mount));
+    }
+
+    @Test
+    void aSecondWriterIsRefusedUntilTheFirstHasStopped() {
+        start("a", writing("data"));
+        start("a", writing("data"));
+
+        for (String path : List.of("data", "data/in", "link", "")) {
+            String message = assertThrows(ClusterException.class, () -> start("b", writing(path)))
+                    .getMessage();
+            assertTrue(message.contains("while VM a writes") && message.contains(":nolock"), message);
+        }
+        start("sibling", writing("data2"));
+        start("reader", writing("data").asReadOnly());
+        start("uploads", new FolderMount(host.resolve("data").toString(), "/m", false, null, false));
+        locks.release("a");
+        start("b", writing("link"));
+    }
+
+    @Test
+    void containersShareTheirLocksOnlyWithEachOther() {
+        locks.acquire(spec("a", Hypervisor.CONTAINER, writing("data")));
+        locks.acquire(spec("b", Hypervisor.CONTAINER, writing("data")));
+
+        assertThrows(ClusterException.class, () -> start("vm", writing("data")));
+    }
+
+    @Test
+    void writersThatAlreadyRunAreAdoptedAndExcludeNewOnes() {
+        locks.adopt(spec("a", Hypervisor.AUTO, writing("data")));
+        locks.adopt(spec("b", Hypervisor.AUTO, writing("data")));
+        locks.release("a");
+
+        assertThrows(ClusterException.class, () -> start("c", writing("data")));
+    }
+}
