@@ -45,6 +45,13 @@ export async function silently(request: Promise<unknown>): Promise<undefined> {
   return undefined;
 }
 
+/** Returns a note if a text refers to the secret of a copied bind mount. A browser cannot compare the copy with its source. */
+export function noteOnCopies(references: string): string | undefined {
+  return /\.file\.\S*-[0-9a-f]{4}@/.test(references)
+    ? "The bound files of the project are copies from the last deploy, and may be old. Deploy again to refresh them."
+    : undefined;
+}
+
 export function percentOf(job: Schemas["ApiJobState"]): string {
   return job.total ? `${Math.floor((100 * (job.done ?? 0)) / job.total)}%` : "";
 }

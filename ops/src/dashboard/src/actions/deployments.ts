@@ -1,9 +1,9 @@
 // The actions on deployments.
 import { signal } from "@preact/signals";
-import { finished, messageOf, post, remove, type Schemas } from "../api/client";
+import { finished, get, messageOf, post, remove, type Schemas } from "../api/client";
 import { go, goAfter, href } from "../state/router";
 import { cli } from "../ui/format";
-import type { Action } from "./action";
+import { type Action, noteOnCopies } from "./action";
 
 export type Plan = Schemas["DeploymentsPlan"];
 
@@ -87,6 +87,18 @@ function simple(label: string, verb: "promote" | "start" | "stop", deployment: s
   };
 }
 
+function startAll(deployment: string): Action {
+  const action = simple("Start", "start", deployment);
+  return {
+    ...action,
+    run: async (values, progress) => {
+      const note = await action.run(values, progress);
+      const { history } = await get("/deployments/{deployment}", { deployment });
+      return noteOnCopies(history?.at(-1)?.text ?? "") ?? note;
+    },
+  };
+}
+
 export function actionsOf(summary: Schemas["DeploymentsSummary"]): (Action | false)[] {
   const deployment = summary.name ?? "";
   return [
@@ -116,7 +128,7 @@ export function actionsOf(summary: Schemas["DeploymentsSummary"]): (Action | fal
         post("/deployments/{deployment}/scale", { deployment }, { counts: { [entry]: Number(count) } }),
       ),
     },
-    summary.running < summary.vms && simple("Start", "start", deployment),
+    summary.running < summary.vms && startAll(deployment),
     summary.running > 0 &&
       simple("Stop", "stop", deployment, "All its VMs shut down, dependents first. Their disks are kept."),
     {

@@ -4,7 +4,7 @@ import { hosts, type Vm, vms } from "../state/cluster";
 import { goAfter, href } from "../state/router";
 import { user } from "../state/user";
 import { cli, mib, option } from "../ui/format";
-import { type Action, type Field, silently } from "./action";
+import { type Action, type Field, noteOnCopies, silently } from "./action";
 
 /** The time that a guest gets to flush its disks, as with 'stardust stop'. */
 const GRACE_S = 10;
@@ -56,12 +56,24 @@ export function cancelMigration(vm: string): Action {
   };
 }
 
-function simple(label: string, verb: "start" | "pause" | "unpause" | "sleep" | "wake", vm: string): Action {
+function simple(label: string, verb: "pause" | "unpause" | "sleep" | "wake", vm: string): Action {
   return {
     label,
     title: `${label} ${vm}`,
     command: () => cli(verb, vm),
     run: () => silently(post(`/vms/{vm}/${verb}`, { vm })),
+  };
+}
+
+function startVm(vm: string): Action {
+  return {
+    label: "Start",
+    title: `Start ${vm}`,
+    command: () => cli("start", vm),
+    run: async () => {
+      await post("/vms/{vm}/start", { vm });
+      return noteOnCopies(Object.values((await get("/vms/{vm}", { vm })).files ?? {}).join(" "));
+    },
   };
 }
 
@@ -162,7 +174,7 @@ export function actionsOf(vm: Vm, isMoving: boolean): (Action | false)[] {
   const rests = AT_REST.includes(state);
   const reachable = state !== "lost" && state !== "unknown";
   const actions: (Action | false)[] = [
-    rests && simple("Start", "start", name),
+    rests && startVm(name),
     state === "paused" && simple("Unpause", "unpause", name),
     state === "sleeping" && simple("Wake", "wake", name),
     isMoving ? cancelMigration(name) : reachable && (hosts.value?.length ?? 0) > 1 && migrate(vm),

@@ -460,8 +460,6 @@ class ArchitectureTest {
                 "validation: a container has no kernel to change",
                 "RestartReasons.java",
                 "display: why a change needs a restart",
-                "StorageNotes.java",
-                "display: containers on one host share their file locks",
                 "VmViews.java",
                 "display: the kernel that 'inspect' shows");
         // The parts of the drivers outside vm.container: the tables that select a driver, and the worker's factory.

@@ -119,6 +119,12 @@ class PortableFolderTest {
                 pair.vm("shared").path("volumes").path(0).path("folder").asText());
         pair.cli().run("migrate", "shared", "--to", pair.second().name()).refused(6, "mounts a host directory");
 
+        Path file = folder.resolve("d/file");
+        pair.run("--rm", "-v", file + ":/file", "busybox", "true").refused(125, "while VM shared writes to");
+        pair.run("--rm", "-v", file + ":/file:nolock", "busybox", "sh", "-c", "echo written >/file")
+                .ok();
+        assertEquals("written\n", Files.readString(file));
+
         return folder;
     }
 
@@ -159,10 +165,9 @@ class PortableFolderTest {
 
     @Test
     void invalidHostDirectoryIsRefusedWithAReason() throws Exception {
-        Path file = Files.writeString(host.resolve("file"), "x");
         pair.run("--rm", "-v", host + "/missing:/data", "busybox", "true")
                 .refused(125, "does not exist: create it first");
-        pair.run("--rm", "-v", file + ":/data", "busybox", "true").refused(125, "is not a directory");
+        pair.run("--rm", "-v", "/dev/null:/data", "busybox", "true").refused(125, "is not a directory");
         pair.run("--rm", "--host", pair.second().name(), "-v", host + ":/data", "busybox", "true")
                 .refused(125, "is on this machine");
     }

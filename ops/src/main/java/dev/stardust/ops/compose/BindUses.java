@@ -1,5 +1,7 @@
 package dev.stardust.ops.compose;
 
+import dev.stardust.ops.copy.DirectoryValue;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -19,10 +21,12 @@ final class BindUses {
     private static final Pattern SYSTEM = Pattern.compile(
             "/(var|tmp|home)?|/(etc|usr(?!/local/)|lib|lib64|bin|sbin|boot|run|var/run|var/log|var/lib/docker)(/.*)?");
 
+    private static final Pattern TIME_ZONE = Pattern.compile("/etc/(localtime|timezone|TZ)|/usr/share/zoneinfo(/.*)?");
+
     private record Use(boolean writes, boolean replicated) {}
 
     private final Translation translation;
-    private final Map<Path, List<Use>> directories = new TreeMap<>();
+    private final Map<Path, List<Use>> paths = new TreeMap<>();
     private final Set<Path> kept;
 
     BindUses(Translation translation) {
@@ -42,9 +46,8 @@ final class BindUses {
     }
 
     private void add(Value service, Value mount) {
-        if (mount.get("type").string().equals("bind") && !Files.isRegularFile(Path.of(mount.get("source").text))) {
-            directories
-                    .computeIfAbsent(Path.of(mount.get("source").text), key -> new ArrayList<>())
+        if (mount.get("type").string().equals("bind") && !isTimeZone(Path.of(mount.get("source").text))) {
+            paths.computeIfAbsent(Path.of(mount.get("source").text), key -> new ArrayList<>())
                     .add(new Use(
                             !mount.get("read_only").flag(false),
                             ServiceEntry.replicas(service).number(1) > 1));
@@ -52,22 +55,19 @@ final class BindUses {
     }
 
     Set<Path> unknownKept() {
-        return kept.stream()
-                .filter(path -> !directories.containsKey(path))
-                .collect(Collectors.toCollection(TreeSet::new));
+        return kept.stream().filter(path -> !paths.containsKey(path)).collect(Collectors.toCollection(TreeSet::new));
     }
 
     private Stream<Path> written() {
-        return directories.keySet().stream()
-                .filter(path -> directories.get(path).stream().anyMatch(Use::writes));
+        return paths.keySet().stream().filter(path -> paths.get(path).stream().anyMatch(Use::writes));
     }
 
-    /** Returns the outermost directory that a service writes and that holds the path. */
+    /** Returns the outermost path that a service writes and that is or holds this one. */
     Optional<Path> writtenAround(Path path) {
         return written().filter(path::startsWith).min(Comparator.comparingInt(Path::getNameCount));
     }
 
-    /** Returns the outermost directories below the path that a service writes. */
+    /** Returns the outermost paths below this one that a service writes. */
     List<Path> writtenBelow(Path path) {
         return written()
                 .filter(other -> other.startsWith(path)
@@ -75,9 +75,24 @@ final class BindUses {
                 .toList();
     }
 
-    /** Whether {@code --binds volumes} would turn a directory and those in it into a volume. */
+    /** Whether {@code --binds volumes} would turn a file, or a directory and those in it, into a volume. */
     boolean canBecomeVolume(Path root) {
-        return !isOfSystem(root) && !(translation.container && needsServer(root));
+        return !isOfSystem(root)
+                && !(translation.container && needsServer(root))
+                && !(Files.isRegularFile(root) && root.toFile().length() > DirectoryValue.MAX_BYTES);
+    }
+
+    /** Many Compose files bind these, often without {@code :ro}. A read-only copy serves them, and pins no service. */
+    static boolean isTimeZone(Path path) {
+        return TIME_ZONE.matcher(path.toString()).matches();
+    }
+
+    /** Whether a read-only mount may get a copy. Other programs change the paths outside the project, also behind its links. */
+    boolean mayBeCopied(Path path) throws IOException {
+        Path project = translation.project.directory;
+        return isTimeZone(path)
+                || (path.startsWith(project)
+                        && (Files.notExists(path) || path.toRealPath().startsWith(project.toRealPath())));
     }
 
     /** Whether a path belongs to the host's operating system. */
@@ -86,18 +101,19 @@ final class BindUses {
                 && SYSTEM.matcher(path.toString()).matches();
     }
 
+    /** No host has the files of an uploaded project, so a volume must keep the writes to them. */
     boolean becomesVolume(Path root) {
-        return translation.binds.volumes()
+        return (translation.binds.volumes() || (translation.uploaded && Files.isRegularFile(root)))
                 && canBecomeVolume(root)
                 && kept.stream().noneMatch(path -> path.startsWith(root));
     }
 
-    /** Only a directory with a single writable mount can be a disk of its VM. */
+    /** Only a path with a single writable mount can be a disk of its VM. */
     boolean needsServer(Path root) {
-        List<Use> uses = directories.keySet().stream()
+        List<Use> uses = paths.keySet().stream()
                 .filter(path -> path.startsWith(root)
                         || (root.startsWith(path) && writtenAround(root).isPresent()))
-                .flatMap(path -> directories.get(path).stream())
+                .flatMap(path -> paths.get(path).stream())
                 .toList();
         return uses.size() != 1 || !uses.get(0).writes || uses.get(0).replicated;
     }

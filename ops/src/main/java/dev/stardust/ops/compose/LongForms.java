@@ -255,6 +255,10 @@ final class LongForms {
         for (String option : parts.length < 3 ? new String[0] : parts[2].split(",", -1)) {
             switch (option) {
                 case "ro", "rw" -> mount.put("read_only", option.equals("ro"));
+                case "nolock" ->
+                    mount.put(
+                            bind ? ServiceBinds.EXTENSION : UNKNOWN_OPTION,
+                            bind ? item.newMap().put("locks", false) : option);
                 case "nocopy" -> options.put("nocopy", true);
                 case "z", "Z" -> options.put("selinux", option);
                 case "cached", "delegated", "consistent" -> mount.put("consistency", option);

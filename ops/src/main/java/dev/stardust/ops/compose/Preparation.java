@@ -62,7 +62,7 @@ public final class Preparation {
 
     /** The steps that need the machine which has the project. */
     public interface Workstation {
-        /** Checks that the cluster can share the project's writable directories. */
+        /** Checks that the cluster can share the paths that the project binds live. */
         void shareDirectories(boolean create) throws IOException;
 
         /** Builds an image, and loads it into the cluster. */
@@ -97,7 +97,7 @@ public final class Preparation {
 
     public Result run() throws IOException {
         requireVolumes();
-        if (!compose.directories().isEmpty()) {
+        if (!compose.hostPaths().isEmpty()) {
             workstation.shareDirectories(mode.includes(Mode.PLAN));
         }
         boolean complete = true;

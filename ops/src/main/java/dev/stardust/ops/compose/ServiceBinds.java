@@ -1,16 +1,30 @@
 package dev.stardust.ops.compose;
 
+import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.ops.copy.DirectoryValue;
-import dev.stardust.vm.spec.VolumeMount;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
 
-/** Translates bind mounts into copies, host directories or volumes. */
+/** Translates bind mounts into copies, mounts of the host or volumes. */
 final class ServiceBinds {
-    private static final int MAX_VOLUME = 63;
+    static final String EXTENSION = "x-stardust";
+
+    /** The volume that keeps a file is mounted below this directory. */
+    private static final String KEPT_FILES = "/.bound-files/";
+
+    private static final int KEPT_DIGITS = 8;
+
+    /** A path of the host that a VM mounts. */
+    private record Bind(Value vm, Value mount, Path source, String target, boolean readOnly, boolean locks) {
+        /** Returns the read-only mount of the source, or of a path below it. */
+        Bind reading(Path part) {
+            return new Bind(
+                    vm, mount, part, part.equals(source) ? target : target + "/" + source.relativize(part), true, true);
+        }
+    }
 
     private final Translation translation;
     private final Project project;
@@ -24,30 +38,33 @@ final class ServiceBinds {
         project = translation.project;
         uses.unknownKept()
                 .forEach(path -> project.findings.warn(
-                        project.root.at,
-                        "--keep-bind",
-                        "has no effect: no service binds the directory " + project.shown(path)));
+                        project.root.at, "--keep-bind", "has no effect: no service binds " + project.shown(path)));
     }
 
     void add(Value vm, String service, Value mount, boolean readOnly) {
         Path source = Path.of(mount.get("source").text);
-        String target = mount.get("target").text;
-        Optional<Path> written = uses.writtenAround(source);
+        Optional<Path> written = BindUses.isTimeZone(source) ? Optional.empty() : uses.writtenAround(source);
         boolean creates = mount.get("bind").get("create_host_path").flag(false);
+        mount.get(EXTENSION).map().keySet().stream()
+                .filter(key -> !key.equals("locks"))
+                .forEach(key -> project.findings.refuse(
+                        mount.at,
+                        "services." + service + ".volumes",
+                        EXTENSION + " of a bind mount has only 'locks', not '" + key + "'"));
+        Bind bind = new Bind(
+                vm,
+                mount,
+                source,
+                mount.get("target").text,
+                readOnly,
+                mount.get(EXTENSION).get("locks").flag(true));
         requireUsable(
                 mount, source, creates || (written.isPresent() && (readOnly || uses.becomesVolume(written.get()))));
         try {
-            if (Files.isRegularFile(source)) {
-                written.ifPresent(directory -> warn(
-                        service,
-                        mount,
-                        project.shown(source) + " is copied, so this service does not see what others write to it in "
-                                + project.shown(directory) + ". Bind that directory instead"));
-                vm.get("files").items.add(files.copy(vm, service, mount, source, readOnly));
-            } else if (written.isPresent()) {
-                addDirectory(vm, mount, written.get(), source, target, readOnly);
+            if (written.isPresent()) {
+                addWritten(bind, written.get());
             } else {
-                addUnwritten(vm, service, mount, source);
+                addUnwritten(service, bind.reading(source));
             }
         } catch (IOException e) {
             throw mount.error("cannot read " + project.shown(source) + ": check the permissions of " + e.getMessage());
@@ -69,87 +86,90 @@ final class ServiceBinds {
         }
     }
 
-    /** A copy would not show what other services write to the directories below it, so those are mounted over it. */
-    private void addUnwritten(Value vm, String service, Value mount, Path source) throws IOException {
-        String target = mount.get("target").text;
+    /** A copy would not show what other services write below it. Their volumes are mounted over it, and host paths rule it out. */
+    private void addUnwritten(String service, Bind bind) throws IOException {
+        Path source = bind.source;
         List<Path> inner = uses.writtenBelow(source);
-        if (!inner.stream().allMatch(uses::becomesVolume)) {
-            addHostDirectory(vm, mount, source, target, true);
-            return;
-        }
-        if (Files.notExists(source)) {
-            addMissing(vm, service, mount, source);
-        } else if (DirectoryValue.fits(source)) {
-            vm.get("files").items.add(files.copy(vm, service, mount, source, true));
-        } else {
+        boolean copies = uses.mayBeCopied(source) && inner.stream().allMatch(uses::becomesVolume);
+        if (Files.notExists(source) && inner.isEmpty() && uses.isOfSystem(source)) {
+            // Such a path is usually a file, such as /etc/timezone, which a directory cannot cover.
             warn(
                     service,
-                    mount,
-                    project.shown(source) + " exceeds " + DirectoryValue.LIMITS + ", or has special files, so it is "
-                            + (uses.becomesVolume(source)
-                                    ? "copied only once, into a volume"
-                                    : "not copied into the cluster"));
-            addDirectory(vm, mount, source, source, target, true);
+                    bind.mount,
+                    project.shown(source) + " does not exist, so it is not mounted. Create it, or correct the path");
+        } else if (copies && Files.notExists(source)) {
+            warn(
+                    service,
+                    bind.mount,
+                    project.shown(source)
+                            + " does not exist, so the service gets an empty directory. Create it, or correct the path");
+            bind.vm.get("files").items.add(files.emptyDirectory(bind.mount, source));
+        } else if (copies && DirectoryValue.fits(source)) {
+            bind.vm.get("files").items.add(files.copy(bind.vm, bind.mount, source, bind.target));
+        } else {
+            addHostPath(bind);
         }
-        inner.forEach(directory ->
-                addDirectory(vm, mount, directory, directory, target + "/" + source.relativize(directory), true));
+        for (Path path : inner) {
+            if (uses.becomesVolume(path)) {
+                addWritten(bind.reading(path), path);
+                if (translation.hostPaths.contains(source) && Files.notExists(path)) {
+                    translation.hostPaths.add(path); // The guest cannot create this mount point.
+                }
+            }
+        }
     }
 
-    /** Docker creates an empty directory. A missing system path is usually a file, such as /etc/timezone, which a directory cannot cover. */
-    private void addMissing(Value vm, String service, Value mount, Path source) {
-        boolean system = uses.isOfSystem(source);
-        warn(
-                service,
-                mount,
-                project.shown(source) + " does not exist, so "
-                        + (system ? "it is not mounted" : "the service gets an empty directory")
-                        + ". Create it, or correct the path");
-        if (!system) {
-            vm.get("files").items.add(files.emptyDirectory(mount));
-        }
-    }
-
-    /** @param root the directory that holds {@code source}, and that may become a volume */
-    private void addDirectory(Value vm, Value mount, Path root, Path source, String target, boolean readOnly) {
-        String name = volumeOf(root);
+    /** @param root the path that is or holds the source, and that may become a volume */
+    private void addWritten(Bind bind, Path root) throws IOException {
+        boolean isFile = Files.isRegularFile(root);
+        String name = isFile ? translation.volumeNames.ofFile(root) : translation.volumeNames.ofDirectory(root);
         if (uses.canBecomeVolume(root)) {
             translation.boundVolumes.put(
-                    translation.name + "-" + name, new Translation.BoundVolume(root, uses.becomesVolume(root)));
+                    translation.volumeNames.inCluster(name),
+                    new Translation.BoundVolume(root, uses.becomesVolume(root)));
         }
         if (!uses.becomesVolume(root)) {
-            addHostDirectory(vm, mount, source, target, readOnly);
+            addHostPath(bind);
             return;
         }
-        vm.get("volumes")
+        String path = isFile ? KEPT_FILES + Sha256.of(bind.target).substring(0, KEPT_DIGITS) : bind.target;
+        bind.vm
+                .get("volumes")
                 .items
-                .add(mount.newMap()
+                .add(bind.mount
+                        .newMap()
                         .put("name", name)
-                        .put("path", target)
-                        .put("readOnly", readOnly ? true : null)
+                        .put("path", path)
+                        .put("readOnly", bind.readOnly && !isFile ? true : null)
                         .put("durability", "replicated")
                         .put("shared", uses.needsServer(root) ? true : null)
                         .put(
                                 "subpath",
-                                source.equals(root)
+                                bind.source.equals(root)
                                         ? null
-                                        : root.relativize(source).toString()));
+                                        : root.relativize(bind.source).toString()));
+        if (isFile) {
+            bind.vm
+                    .get("files")
+                    .items
+                    .add(files.copy(bind.vm, bind.mount, root, bind.target)
+                            .put("keptIn", path)
+                            .put("readOnly", bind.readOnly ? true : null));
+        }
     }
 
-    private void addHostDirectory(Value vm, Value mount, Path source, String target, boolean readOnly) {
-        translation.directories.add(source);
-        vm.get("volumes")
+    private void addHostPath(Bind bind) {
+        translation.hostPaths.add(bind.source);
+        bind.vm
+                .get("volumes")
                 .items
-                .add(mount.newMap()
-                        .put("folder", source.toString())
-                        .put("path", target)
-                        .put("readOnly", readOnly ? true : null));
-    }
-
-    /** The name does not depend on where the project is checked out, unless the directory lies outside it. */
-    private String volumeOf(Path root) {
-        String path = root.startsWith(project.directory) ? "/" + project.directory.relativize(root) : root.toString();
-        String name = VolumeMount.nameFor(root.startsWith(project.directory) ? "bind" : "host", path);
-        return Names.of(name, List.of(), Names.NOT_OF_VOLUMES, MAX_VOLUME - translation.name.length() - 1);
+                .add(bind.mount
+                        .newMap()
+                        .put("folder", bind.source.toString())
+                        .put("path", bind.target)
+                        .put("type", Files.isRegularFile(bind.source) ? "file" : null)
+                        .put("readOnly", bind.readOnly ? true : null)
+                        .put("locks", bind.locks || bind.readOnly ? null : false));
     }
 
     private void warn(String service, Value mount, String text) {

@@ -413,24 +413,33 @@ final class ServiceEntry {
                 : value.newMap().put("secret", translation.stored(vm.get("name").text + "." + key, value));
     }
 
+    private void reportPin(Value mount) {
+        Path path = Path.of(mount.get("folder").string());
+        String kind = mount.has("type") ? "file" : "directory";
+        boolean ofProject = path.startsWith(translation.project.directory);
+        boolean converts = !translation.binds.volumes()
+                && translation.boundVolumes.values().stream()
+                        .anyMatch(volume -> path.startsWith(volume.path())
+                                || (ofProject && volume.path().startsWith(path)));
+        translation.limits.add(name + " cannot migrate or fail over: the " + kind + " "
+                + translation.project.shown(path) + " pins it to this host"
+                + (converts
+                        ? ". To let it move, add '--binds volumes', which copies the " + kind
+                                + " into a replicated volume"
+                        : "")
+                + (mount.has("readOnly") || !ofProject
+                        ? ""
+                        : ". If it only reads the " + kind + ", add ':ro' to have it copied")
+                + (mount.has("readOnly") && !ofProject ? ". It lies outside the project, so it is not copied" : ""));
+    }
+
     private void reportLimits() {
-        Value folder = vm.get("volumes")
+        List<Value> pins = vm.get("volumes")
                 .children()
                 .filter(mount -> mount.has("folder"))
-                .findFirst()
-                .orElse(null);
-        if (folder != null) {
-            Path directory = Path.of(folder.get("folder").string());
-            boolean converts = !translation.binds.volumes()
-                    && translation.boundVolumes.values().stream()
-                            .anyMatch(volume -> directory.startsWith(volume.directory())
-                                    || volume.directory().startsWith(directory));
-            translation.limits.add(name + " cannot migrate or fail over: the directory "
-                    + translation.project.shown(directory) + " pins it to this host"
-                    + (converts
-                            ? ". To let it move, add '--binds volumes', which copies the directory into a replicated volume"
-                            : "")
-                    + (folder.has("readOnly") ? "" : ". If it only reads the directory, add ':ro' to have it copied"));
+                .toList();
+        if (!pins.isEmpty()) {
+            pins.forEach(this::reportPin);
             return;
         }
         if (job || vm.has("schedule")) {

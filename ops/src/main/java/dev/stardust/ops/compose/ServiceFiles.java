@@ -26,33 +26,38 @@ final class ServiceFiles {
         findings = project.findings;
     }
 
-    Value copy(Value vm, String service, Value mount, Path source, boolean readOnly) throws IOException {
-        String target = mount.get("target").text;
+    Value copy(Value vm, Value mount, Path source, String target) throws IOException {
         String key = vm.get("name").text + ".file" + target.replace('/', '.') + "-"
                 + Sha256.of(target).substring(0, 4);
         Value file = mount.newMap().put("path", target);
         if (Files.isDirectory(source)) {
-            return file.put("secret", translation.stored(key, mount, true, () -> DirectoryValue.pack(source)));
-        }
-        if (!readOnly) {
-            findings.warn(
-                    mount.at,
-                    "services." + service + ".volumes",
-                    project.shown(source)
-                            + " is copied, so what the service writes to it is lost at its next start. Add ':ro' if it only reads the file");
+            return file.put(
+                    "secret",
+                    recorded(translation.stored(key, mount, true, () -> DirectoryValue.pack(source)), target, source));
         }
         Map<String, Object> status = Files.readAttributes(source, "unix:mode,uid,gid");
         return owned(
-                file.put("secret", storedFile(key, mount.get("source"))),
+                file.put("secret", storedFile(key, mount.newScalar(source.toString()), target)),
                 (Integer) status.get("mode"),
                 (Integer) status.get("uid"),
                 (Integer) status.get("gid"));
     }
 
-    Value emptyDirectory(Value mount) {
+    Value emptyDirectory(Value mount, Path source) {
+        String target = mount.get("target").text;
         return mount.newMap()
-                .put("path", mount.get("target").text)
-                .put("secret", translation.stored("empty-directory", mount, true, ServiceFiles::packNothing));
+                .put("path", target)
+                .put(
+                        "secret",
+                        recorded(
+                                translation.stored(FileCopy.EMPTY_DIRECTORY, mount, true, ServiceFiles::packNothing),
+                                target,
+                                source));
+    }
+
+    private Value recorded(Value secret, String target, Path source) {
+        translation.copies.add(new FileCopy(secret.text, target, source.toString()));
+        return secret;
     }
 
     /** Returns an archive like those of {@link DirectoryValue#pack}. */
@@ -67,13 +72,13 @@ final class ServiceFiles {
         return packed.toByteArray();
     }
 
-    private Value storedFile(String key, Value path) {
+    private Value storedFile(String key, Value path, String target) {
         Path file = project.existing(path);
         if (file.toFile().length() > DirectoryValue.MAX_BYTES) {
             throw path.error(project.shown(file) + " is too large to copy into the cluster: the limit is "
-                    + (DirectoryValue.MAX_BYTES >> 20) + " MiB. Bind its directory, or put it in the image");
+                    + (DirectoryValue.MAX_BYTES >> 20) + " MiB. Bind it, or put it in the image");
         }
-        return translation.stored(key, path, false, () -> Files.readAllBytes(file));
+        return recorded(translation.stored(key, path, false, () -> Files.readAllBytes(file)), target, file);
     }
 
     private static Value owned(Value file, int mode, int uid, int gid) {
@@ -91,7 +96,7 @@ final class ServiceFiles {
         if (Definitions.isExternal(definition)) {
             secret = use.newScalar(own);
         } else if (definition.has("file")) {
-            secret = storedFile(key, definition.get("file"));
+            secret = storedFile(key, definition.get("file"), use.get("target").text);
         } else if (definition.has("environment")) {
             Value variable = definition.get("environment");
             if (project.variable(variable.string()) == null) {

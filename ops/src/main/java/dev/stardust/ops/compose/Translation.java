@@ -4,16 +4,19 @@ import dev.stardust.chunk.oci.Reference;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.spec.FolderWriters;
 import dev.stardust.vm.spec.Node;
 import dev.stardust.vm.spec.NodeParser;
 import dev.stardust.vm.spec.SpecException;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -36,24 +39,33 @@ public final class Translation {
     final boolean container;
     final String name;
     final Binds binds;
+    final boolean uploaded;
+    final BoundVolumeNames volumeNames;
     final List<ServiceImage> images = new ArrayList<>();
     final List<String> limits = new ArrayList<>();
-    final Set<Path> directories = new TreeSet<>();
+    final Set<Path> hostPaths = new TreeSet<>();
+    final Set<FileCopy> copies = new LinkedHashSet<>();
     final Set<String> externalVolumes = new TreeSet<>();
     final Map<String, BoundVolume> boundVolumes = new TreeMap<>();
 
     /**
-     * A bound directory that can become a volume.
+     * A bound directory or file that can become a volume.
      *
-     * @param used whether the translation mounts the volume instead of the directory
+     * @param used whether the translation mounts the volume instead of the path
      */
-    public record BoundVolume(Path directory, boolean used) {}
+    public record BoundVolume(Path path, boolean used) {
+        /** A guest fills the volume of a file itself, from the stored copy. */
+        public boolean isFile() {
+            return Files.isRegularFile(path);
+        }
+    }
 
     /** The entry of each service that has at least one replica. */
     final Map<String, String> entries = new LinkedHashMap<>();
 
     private final Map<String, StoredValue> values = new LinkedHashMap<>();
     private final Value document;
+    private final FolderWriters writers = new FolderWriters();
     private final Map<String, Reference> references = new HashMap<>();
 
     private Translation(ComposeOptions options) {
@@ -67,6 +79,8 @@ public final class Translation {
                                 .toString())
                         .collect(Collectors.toSet()));
         name = Names.of(project.name, List.of(), Names.NOT_OF_NAMES, MAX_PROJECT);
+        uploaded = options.uploaded();
+        volumeNames = new BoundVolumeNames(name, project.directory);
         Value root = project.root;
         root.tree().forEach(value -> value.used = false);
         project.services()
@@ -87,7 +101,14 @@ public final class Translation {
                 .toList();
         document = root.newMap().put("name", name).put("prefix", true);
         extend(document, root);
-        binds.storeIn(document);
+        Map<String, Path> replaced = new TreeMap<>();
+        boundVolumes.forEach((volume, bound) -> {
+            if (bound.used()) {
+                replaced.put(volume.substring(name.length() + 1), bound.path());
+            }
+        });
+        binds.storeIn(document, replaced);
+        FileCopy.storeIn(document, uploaded ? List.of() : copies);
         document.put("vms", root.get("services").newList(vms));
         List.of("name", "networks", "volumes", "secrets", "configs").forEach(root::get);
         UnusedKeys.report(project.findings, "project", "", root);
@@ -152,7 +173,9 @@ public final class Translation {
     /** The errors have their positions in the Compose files, and name services instead of entries. */
     private void validate() {
         List<String> services = List.copyOf(entries.keySet());
-        DeploymentSpec.of(document.toNode(), i -> "services." + services.get(i));
+        DeploymentSpec.of(document.toNode(), i -> "services." + services.get(i))
+                .vms()
+                .forEach(vm -> writers.add(vm.name(), vm.hypervisor(), vm.rules(), vm.extras()));
     }
 
     /** The usual name omits the registry, so two references of a project can have the same one. */
@@ -188,12 +211,58 @@ public final class Translation {
         return images;
     }
 
-    /** Returns the host directories that services mount. Some may have to be created. */
-    public Set<Path> directories() {
-        return directories;
+    /** Returns the directories and files of the host that services mount. Missing ones have to be created as directories. */
+    public Set<Path> hostPaths() {
+        return hostPaths;
     }
 
-    /** Returns the bound directories that can become volumes, by the volume's name. */
+    /**
+     * Returns each volume that has replaced a bound path and that this file no longer mounts, with a path at which a service
+     * would get the host's files instead.
+     *
+     * @param existing the names of the cluster's volumes
+     */
+    public Map<String, Path> abandonedVolumes(Set<String> existing) {
+        Set<Path> sources = new TreeSet<>(hostPaths);
+        copies.forEach(copy -> sources.add(Path.of(copy.source())));
+        Set<String> unused = new TreeSet<>(existing);
+        boundVolumes.forEach((volume, bound) -> {
+            if (bound.used() && unused.remove(volume)) {
+                sources.remove(bound.path());
+            } else {
+                sources.add(bound.path());
+            }
+        });
+        Map<String, Path> abandoned = new TreeMap<>();
+        unused.forEach(volume -> sources.stream()
+                .filter(source -> volumeNames.overlaps(volume, source))
+                .findFirst()
+                .ifPresent(source -> abandoned.put(volume, source)));
+        return abandoned;
+    }
+
+    /** Whether the options, and not the file, keep a path out of a volume. */
+    public boolean isKeptOnHost(Path path) {
+        return !binds.volumes()
+                || binds.kept().stream()
+                        .map(project.directory::resolve)
+                        .anyMatch(kept -> kept.startsWith(path) || path.startsWith(kept));
+    }
+
+    /** Fails with CONFLICT if two VMs would write to the same files of the host. The node checks this too, in the terms of a deployment file. */
+    public void requireSingleWriters() {
+        writers.firstConflict().ifPresent(conflict -> {
+            boolean converts = !binds.volumes()
+                    && boundVolumes.values().stream()
+                            .anyMatch(bound -> Path.of(conflict.path()).startsWith(bound.path()));
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    conflict + ". Add ':ro' to a mount that only reads, or ':nolock' if the programs need no locks"
+                            + (converts ? ". Or add '--binds volumes', which moves the files to a shared volume" : ""));
+        });
+    }
+
+    /** Returns the bound paths that can become volumes, by the volume's name. */
     public Map<String, BoundVolume> boundVolumes() {
         return boundVolumes;
     }

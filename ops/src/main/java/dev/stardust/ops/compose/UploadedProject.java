@@ -4,6 +4,7 @@ import dev.stardust.chunk.file.TemporaryDirectory;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.resource.Dashboard;
+import dev.stardust.ops.resource.Volumes;
 import java.io.IOException;
 import java.nio.file.FileSystemException;
 import java.nio.file.Files;
@@ -17,6 +18,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Translates and prepares a Compose project whose files came in a request. */
@@ -66,8 +68,23 @@ public final class UploadedProject {
      * images must be replaced now, before that plan. Blocks.
      */
     public static Dashboard.Prepared prepare(Translation translation, Preparation.Cluster cluster) throws IOException {
+        if (!translation.copies.isEmpty()) {
+            requireNoNewerVolume(translation, cluster);
+        }
         Preparation.Result result = new Preparation(translation, Preparation.Mode.DEPLOY, cluster, null).run();
         return new Dashboard.Prepared(translation.text(), notes(translation, result.notes()), null);
+    }
+
+    private static void requireNoNewerVolume(Translation translation, Preparation.Cluster cluster) {
+        Set<String> existing =
+                Stream.of(cluster.volumes()).map(Volumes.Volume::name).collect(Collectors.toSet());
+        translation.abandonedVolumes(existing).forEach((volume, path) -> {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "the uploaded ./" + translation.project.directory.relativize(path) + " may be outdated: volume "
+                            + volume
+                            + " has the files that the services wrote, and the project no longer mounts it. Restore the earlier mount, or remove the volume");
+        });
     }
 
     private static List<String> notes(Translation translation, List<String> ofCluster) {
@@ -161,9 +178,10 @@ public final class UploadedProject {
     }
 
     private static void requireNoWorkstation(Translation translation, Path root) {
-        translation.directories().stream().findFirst().ifPresent(directory -> {
+        translation.hostPaths().stream().findFirst().ifPresent(path -> {
             throw usage(
-                    "a service writes to the directory ./" + root.relativize(directory)
+                    "a service writes to " + (Files.isRegularFile(path) ? "the file ./" : "the directory ./")
+                            + root.relativize(path)
                             + ", which would have to be on a host: add ':ro', use a volume, or run 'stardust deploy' on that host");
         });
         for (ServiceImage image : translation.images()) {

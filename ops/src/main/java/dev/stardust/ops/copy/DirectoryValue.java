@@ -39,7 +39,7 @@ public final class DirectoryValue {
 
     private DirectoryValue() {}
 
-    /** Returns whether a directory is within the limits, and has only files, directories and symbolic links. */
+    /** Returns whether a directory or a file is within the limits, and has only files, directories and symbolic links. */
     public static boolean fits(Path directory) throws IOException {
         List<Path> all = entries(directory.toRealPath());
         long bytes = 0;

@@ -102,6 +102,14 @@ public record DeploymentChanges(Supplier<Catalog> catalog, DeploymentService dep
                     "cannot roll back to revision " + number
                             + ": it was deployed with other --binds, so its services would see outdated files. Deploy the earlier Compose file instead");
         }
+        if (current.packed() != null) {
+            Binds.revertedBy(wanted.text(), current.text()).ifPresent(path -> {
+                throw new ClusterException(
+                        ErrorCode.CONFLICT,
+                        "cannot roll back to revision " + number + ": it lacks the volume that has replaced " + path
+                                + ", so its services would see outdated files. Deploy the earlier Compose file instead");
+            });
+        }
     }
 
     /**

@@ -3,6 +3,7 @@ package dev.stardust.ops.compose;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -37,6 +38,7 @@ final class MountsTest {
     void createDirectories() throws IOException {
         Files.createDirectories(directory.resolve("d/in"));
         Files.writeString(directory.resolve("d/file"), "text");
+        Files.createSymbolicLink(directory.resolve("link"), Path.of("/etc"));
     }
 
     private Translation translate(String a, String b) {
@@ -61,7 +63,9 @@ final class MountsTest {
         List<String> all = new ArrayList<>();
         for (JsonNode vm : file.get("vms")) {
             String service = vm.get("name").asText();
-            vm.path("files").forEach(copy -> all.add(service + " copy"));
+            vm.path("files")
+                    .forEach(copy -> all.add(
+                            service + (copy.has("keptIn") ? " kept" : " copy") + (copy.has("readOnly") ? " ro" : "")));
             for (JsonNode mount : vm.path("volumes")) {
                 all.add(service + " "
                         + mount.path("name")
@@ -129,10 +133,17 @@ final class MountsTest {
             ./d:/x    | ./d:/x:ro    | a ./d, b ./d ro      | a bind.d shared, b bind.d shared ro
             ./d:/x    | ./d/in:/x:ro | a ./d, b ./d/in ro   | a bind.d shared, b bind.d/in shared ro
             ./d/in:/x | ./d:/x:ro    | a ./d/in, b ./d ro   | a bind.d-in shared, b copy, b bind.d-in shared ro
-            ./d:/x    | ./d/file:/x  | a ./d, b copy        | a bind.d, b copy
+            ./d:/x    | ./d/file:/x  | a ./d, b ./d/file    | a bind.d shared, b bind.d/file shared
+            ./d:/x    | ./d/file:/x:ro | a ./d, b ./d/file ro | a bind.d shared, b bind.d/file shared ro
+            ./d/file:/x    | ''             | a ./d/file               | a kept, a bind.d-file-file
+            ./d/file:/x:ro | ''             | a copy                   | a copy
+            ./d/file:/x    | ./d/file:/x:ro | a ./d/file, b ./d/file ro | a kept, a bind.d-file-file shared, b kept ro, b bind.d-file-file shared
+            ./d/file:/x    | ./d:/x:ro      | a ./d/file, b ./d ro     | a kept, a bind.d-file-file shared, b copy, b kept ro, b bind.d-file-file shared
+            /etc/passwd:/x:ro | /usr:/x:ro  | a /etc/passwd ro, b /usr ro | a /etc/passwd ro, b /usr ro
+            ./link:/x:ro   | ''             | a ./link ro              | a ./link ro
             /etc:/x   | ''           | a /etc               | a /etc
             """)
-    void everyServiceSeesTheWritesToABoundDirectory(String ofA, String ofB, String onHost, String inVolumes) {
+    void everyServiceSeesTheWritesToABoundPath(String ofA, String ofB, String onHost, String inVolumes) {
         assertEquals(onHost, mounts(ofA, ofB));
         binds = new Binds(true, Set.of());
         assertEquals(inVolumes, mounts(ofA, ofB));
@@ -149,8 +160,91 @@ final class MountsTest {
                         "p-bind.d", new Translation.BoundVolume(directory.resolve("d"), false),
                         "p-bind.new", new Translation.BoundVolume(directory.resolve("new"), true)),
                 translation.boundVolumes());
-        assertContains(translation.warnings(), "no service binds the directory typo");
+        assertContains(translation.warnings(), "no service binds typo");
         assertEquals(new Binds(true, Set.of("d", "typo")), Binds.rememberedIn(translation.text()));
+    }
+
+    @Test
+    void aTimeZoneFileIsAReadOnlyCopy() {
+        assumeTrue(Files.exists(Path.of("/etc/localtime")), "this machine has no /etc/localtime");
+
+        assertEquals("a copy, b copy", mounts("/etc/localtime:/x", "/etc/localtime:/x:ro"));
+    }
+
+    @Test
+    void aWritableFileNamesTheRemediesForItsPin() {
+        Translation translation = translate("volumes: ['./d/file:/x']", "volumes: ['./d/in:/x:ro']");
+
+        assertContains(translation.limits(), "the file d/file pins it");
+        assertContains(translation.limits(), "add '--binds volumes'");
+        assertContains(translation.limits(), "If it only reads the file, add ':ro'");
+        assertEquals(
+                List.of(directory.resolve("d/in").toString()),
+                FileCopy.rememberedIn(translation.text()).stream()
+                        .map(FileCopy::source)
+                        .toList());
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
+            volumes: ['./d:/x']        | true
+            volumes: ['./d/in:/x']     | true
+            volumes: ['./d/file:/x']   | true
+            volumes: ['./d2:/x']       | false
+            volumes: ['./d:/x:ro']     | false
+            volumes: ['./d:/x:nolock'] | false
+            volumes: [{type: bind, source: d, target: /x, x-stardust: {locks: false}}] | false
+            volumes: ['./d2:/x'], scale: 2 | true
+            volumes: ['./d:/x'], depends_on: [a] | true
+            volumes: ['./d:/x'], depends_on: {a: {condition: service_completed_successfully}} | false
+            """)
+    void twoVmsCannotWriteToOneDirectoryAtOnce(String b, boolean refused) {
+        Runnable check = () -> translate("volumes: ['./d:/x']", b).requireSingleWriters();
+
+        if (refused) {
+            assertContains(assertThrows(ClusterException.class, check::run), "':nolock'");
+        } else {
+            check.run();
+        }
+        container = true;
+        check.run();
+        container = false;
+        binds = new Binds(true, Set.of());
+        check.run();
+    }
+
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
+            ./d/in:/x   | ./d:/x         | true
+            ./d:/x      | ./d/in:/x      | true
+            ./d:/x      | ./d:/x:ro      | true
+            ./d:/x      | ./d/file:/x:ro | true
+            ./d:/x      | ./d/file:/x    | true
+            ./d/file:/x | ./d/file:/x:ro | true
+            ./d/file:/x | ./d:/x         | true
+            ./d/in:/x   | .:/x           | true
+            ./d/in:/x   | ..:/x:ro       | true
+            ./Long-name/of/a/directory/that/exceeds/the/limit/of/names/db:/x | ./Long-name/of/a/directory/that/exceeds/the/limit/of/names:/x | true
+            ./d:/x      | ./d:/other     | false
+            ./d/in:/x   | ./d/file:/x:ro | false
+            ./d2:/x     | ./d:/x         | false
+            ./d/file:/x | ./d/file:/y    | false
+            """)
+    void aChangedBindDoesNotReturnToTheHostsData(String before, String after, boolean reverts) {
+        binds = new Binds(true, Set.of());
+        Translation first = translate("volumes: ['" + before + "']", "");
+        Translation second = translate("volumes: ['" + after + "']", "");
+
+        Set<String> existing = first.boundVolumes().keySet();
+        assertEquals(
+                reverts ? existing : Set.of(), second.abandonedVolumes(existing).keySet());
+        assertEquals(reverts, Binds.revertedBy(second.text(), first.text()).isPresent());
     }
 
     @Test

@@ -233,7 +233,7 @@ final class TranslationTest {
         assertContains(translation.text(), "secret: of-the-cluster", "mode: '0400'");
         assertEquals("hello", values(translation).get("my-app.configs.text"));
         DirectoryValue.validate(translation.values().iterator().next().read());
-        assertEquals(Set.of(directory.resolve("new")), translation.directories());
+        assertEquals(Set.of(directory.resolve("new")), translation.hostPaths());
         assertEquals(1, translation.limits().size());
         assertContains(translation.limits(), "pinned cannot migrate or fail over", "'--binds volumes'");
     }
@@ -289,7 +289,7 @@ final class TranslationTest {
         assertEquals(
                 List.of("pg:16", "web:1"),
                 translation.images().stream().map(ServiceImage::reference).toList());
-        assertEquals(Set.of(directory.resolve("db/data")), translation.directories());
+        assertEquals(Set.of(directory.resolve("db/data")), translation.hostPaths());
         assertRefused("include: [absent.yaml]", "cannot read the file absent.yaml");
     }
 

@@ -5,14 +5,17 @@ import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.cli.support.Printable;
+import dev.stardust.ops.cli.support.SecretUpload;
 import dev.stardust.ops.cli.support.Upload;
 import dev.stardust.ops.cli.vm.LifecycleCommands;
 import dev.stardust.ops.compose.Binds;
+import dev.stardust.ops.compose.StoredValue;
 import dev.stardust.ops.compose.Translation;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Deployments.Change;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Volumes;
+import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -23,7 +26,7 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Fills the volumes that take the place of a Compose project's bound directories. */
+/** Fills the volumes that take the place of a Compose project's bound directories and files. */
 final class BoundVolumes {
     /** As for the project's other volumes. Only written data takes space. */
     private static final String SIZE = "1TiB";
@@ -38,7 +41,7 @@ final class BoundVolumes {
         this.client = client;
         this.compose = compose;
         this.err = err;
-        existing = all().isEmpty()
+        existing = compose == null
                 ? Set.of()
                 : Stream.of(client.ask(Volumes.LIST, null))
                         .map(Volumes.Volume::name)
@@ -70,7 +73,7 @@ final class BoundVolumes {
                 .toList();
     }
 
-    /** Whether a deploy has to copy directories first. */
+    /** Whether a deploy has to copy bound paths first. */
     boolean areIncomplete() {
         return !missing().isEmpty();
     }
@@ -85,38 +88,57 @@ final class BoundVolumes {
                 .filter(change -> !Set.of("new", "gone", "stop").contains(change.change()))
                 .map(Change::vm)
                 .toList();
-        List<String> names = all().keySet().stream().filter(existing::contains).toList();
-        Map<String, List<JsonNode>> mounts = names.isEmpty() ? Map.of() : mountsOf(kept);
-        for (String name : names) {
-            Path directory = all().get(name).directory();
-            List<String> binding = binding(mounts, directory);
-            boolean mounted = mounts.values().stream()
-                    .flatMap(List::stream)
-                    .anyMatch(mount -> mount.path("name").asText().equals(name));
-            if (all().get(name).used() && !mounted && !binding.isEmpty()) {
+        List<String> used = all().keySet().stream()
+                .filter(name -> all().get(name).used() && existing.contains(name))
+                .toList();
+        Map<String, Path> abandoned = compose == null ? Map.of() : compose.abandonedVolumes(existing);
+        Map<String, List<JsonNode>> mounts = used.isEmpty() && abandoned.isEmpty() ? Map.of() : mountsOf(kept);
+        for (String name : used) {
+            Path path = all().get(name).path();
+            List<String> binding = binding(mounts, path);
+            boolean mounted = !mounting(mounts, name).isEmpty();
+            if (!mounted && !binding.isEmpty()) {
                 throw new CliException(
                         CliException.CONFLICT,
-                        "volume " + name + " is an earlier copy of " + directory + ", which " + binding.get(0)
-                                + " still binds. To copy the directory again, run 'stardust volume rm " + name
+                        "volume " + name + " is an earlier copy of " + path + ", which " + binding.get(0)
+                                + " still binds. To copy it again, run 'stardust volume rm " + name
                                 + "'. To use the volume as it is, run 'stardust rm --force "
                                 + String.join(" ", binding) + "'");
             }
-            if (all().get(name).used() && !mounted && chosen) {
-                err.println(
-                        Printable.of("warning: volume " + name + " exists, so " + directory + " is not copied again"));
-            }
-            if (!all().get(name).used() && binding.isEmpty()) {
-                String newer = "volume " + name + " was once copied from " + directory
-                        + ", and the one that was used last has the newer files";
-                if (!chosen) {
-                    throw new CliException(
-                            CliException.CONFLICT,
-                            newer
-                                    + ". Add '--binds volumes' to use the volume, or '--binds host' to use the directory");
-                }
-                err.println(Printable.of("warning: " + newer));
+            if (!mounted && chosen) {
+                err.println(Printable.of("warning: volume " + name + " exists, so " + path + " is not copied again"));
             }
         }
+        abandoned.forEach((name, path) -> {
+            if (!mounting(mounts, name).isEmpty() || binding(mounts, path).isEmpty()) {
+                requireChoiceOfHost(name, path, chosen);
+            }
+        });
+    }
+
+    private void requireChoiceOfHost(String volume, Path path, boolean chosen) {
+        String newer = "volume " + volume + " was once copied from files at " + path
+                + ", and the one that was used last has the newer files";
+        if (chosen && compose.isKeptOnHost(path)) {
+            err.println(Printable.of("warning: " + newer));
+        } else if (all().containsKey(volume) && compose.isKeptOnHost(path)) {
+            throw new CliException(
+                    CliException.CONFLICT,
+                    newer + ". Add '--binds volumes' to use the volume, or '--binds host' to use the host's files");
+        } else {
+            throw new CliException(
+                    CliException.CONFLICT,
+                    newer + ". The Compose file no longer mounts that volume, so a service would get the host's files."
+                            + " To keep the volume, restore the earlier mount. To use the host's files, copy the changes back with 'stardust cp',"
+                            + " remove the volume's VMs, and run 'stardust volume rm " + volume + "'");
+        }
+    }
+
+    private static List<String> mounting(Map<String, List<JsonNode>> mounts, String volume) {
+        return mounts.keySet().stream()
+                .filter(vm -> mounts.get(vm).stream()
+                        .anyMatch(mount -> mount.path("name").asText().equals(volume)))
+                .toList();
     }
 
     private Map<String, List<JsonNode>> mountsOf(List<String> vms) {
@@ -130,16 +152,22 @@ final class BoundVolumes {
         return mounts;
     }
 
-    private static List<String> binding(Map<String, List<JsonNode>> mounts, Path directory) {
+    /** Returns the VMs that bind a part of the path, or that write to a directory above it. */
+    private static List<String> binding(Map<String, List<JsonNode>> mounts, Path path) {
         return mounts.keySet().stream()
                 .filter(vm -> mounts.get(vm).stream()
-                        .anyMatch(mount -> mount.hasNonNull("folder")
-                                && Path.of(mount.get("folder").asText()).startsWith(directory)))
+                        .filter(mount -> mount.hasNonNull("folder"))
+                        .anyMatch(mount -> {
+                            Path bound = Path.of(mount.get("folder").asText());
+                            return bound.startsWith(path)
+                                    || (path.startsWith(bound)
+                                            && !mount.path("readOnly").asBoolean());
+                        }))
                 .toList();
     }
 
-    /** Stops the VMs that bind a directory before it is copied, because their later writes would be lost. */
-    void fill(Plan plan) {
+    /** Stops the VMs that bind a path before it is copied, because their later writes would be lost. */
+    void fill(Plan plan) throws IOException {
         if (!areIncomplete()) {
             return;
         }
@@ -148,19 +176,29 @@ final class BoundVolumes {
                 .map(Change::vm)
                 .toList());
         for (String vm : missing().stream()
-                .flatMap(name -> binding(mounts, all().get(name).directory()).stream())
+                .flatMap(name -> binding(mounts, all().get(name).path()).stream())
                 .distinct()
                 .toList()) {
-            report("stopping " + vm + " if it is running, so that its directories can be copied");
+            report("stopping " + vm + " if it is running, so that its bound files can be copied");
             JsonNode there = client.get("/vms/" + ApiClient.escape(vm));
             if (!Set.of("stopped", "ended", "failed")
                     .contains(there.path("state").asText())) {
                 LifecycleCommands.stop(client, vm, there);
             }
         }
+        if (missing().stream().anyMatch(name -> all().get(name).isFile())) {
+            // The stopped VMs may have written to a file since its copy was stored.
+            for (StoredValue value : compose.values()) {
+                value.storedAs(SecretUpload.stage(client, value.name(), value.read(), value.directory(), true)
+                        .version());
+            }
+        }
         for (String name : missing()) {
-            Path directory = all().get(name).directory();
-            if (Files.exists(directory)) {
+            Path directory = all().get(name).path();
+            if (all().get(name).isFile()) {
+                report("copying " + directory + " into volume " + name
+                        + "; the service's writes no longer reach the host");
+            } else if (Files.exists(directory)) {
                 report("copying " + directory + " into volume " + name
                         + "; the directory is no longer used afterwards");
                 // A VM that restarts stays on its host, and needs its volumes there.

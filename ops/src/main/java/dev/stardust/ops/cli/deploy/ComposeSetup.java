@@ -8,6 +8,7 @@ import dev.stardust.ops.cli.access.TokenCommand;
 import dev.stardust.ops.cli.image.ImageLoadCommand;
 import dev.stardust.ops.cli.image.ImagePull;
 import dev.stardust.ops.cli.support.Printable;
+import dev.stardust.ops.cli.support.SecretUpload;
 import dev.stardust.ops.cli.vm.HostDirectoryPlacement;
 import dev.stardust.ops.compose.Preparation;
 import dev.stardust.ops.compose.ServiceImage;
@@ -94,12 +95,7 @@ final class ComposeSetup implements Preparation.Cluster, Preparation.Workstation
 
     @Override
     public Secrets.Stored stage(StoredValue value, boolean store) throws IOException {
-        return SecretCommand.send(
-                client,
-                value.name(),
-                value.read(),
-                value.directory(),
-                request -> client.askWith("store=" + store, Secrets.STAGE, request, value.name()));
+        return SecretUpload.stage(client, value.name(), value.read(), value.directory(), store);
     }
 
     @Override
@@ -109,12 +105,15 @@ final class ComposeSetup implements Preparation.Cluster, Preparation.Workstation
 
     @Override
     public void shareDirectories(boolean create) throws IOException {
-        for (Path directory : compose.directories()) {
-            if (create) {
-                Files.createDirectories(directory);
+        for (Path path : compose.hostPaths()) {
+            if (create && !Files.exists(path)) {
+                Files.createDirectories(path);
             }
-            if (Files.exists(directory)) {
-                HostDirectoryPlacement.localHost(client, directory);
+            if (Files.exists(path)) {
+                HostDirectoryPlacement.localHost(
+                        client,
+                        path,
+                        "have the cluster store it: add '--binds volumes' if a service writes to it, or else put it in the project and mount it with ':ro'");
             }
         }
     }

@@ -63,10 +63,10 @@ public final class ConvertCommand implements Callable<Integer> {
             err.println("the file refers to secrets: store their values with 'stardust convert --set-secrets'");
         }
         compose.boundVolumes().forEach((volume, bound) -> {
-            if (bound.used()) {
+            if (bound.used() && !bound.isFile()) {
                 err.println(Printable.of(
                         "before you deploy the printed file, fill its volume: stardust volume import --size 1TiB "
-                                + volume + " " + bound.directory()));
+                                + volume + " " + bound.path()));
             }
         });
         CliContext.current().rawOut().write(compose.text().getBytes(StandardCharsets.UTF_8));

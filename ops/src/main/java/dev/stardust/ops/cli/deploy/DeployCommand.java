@@ -19,6 +19,7 @@ import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Deployments.Change;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Operation;
+import java.io.IOException;
 import java.io.PrintWriter;
 import java.util.ArrayList;
 import java.util.List;
@@ -121,7 +122,7 @@ public final class DeployCommand implements Callable<Integer> {
     }
 
     @Override
-    public Integer call() {
+    public Integer call() throws IOException {
         if (snapshot && (dryRun || planned != null)) {
             throw new CliException(
                     CliException.USAGE,
@@ -179,7 +180,6 @@ public final class DeployCommand implements Callable<Integer> {
         PrintWriter err = spec.commandLine().getErr();
         StorageNotes notes = source.storageNotes(overrides.name());
         BoundVolumes bound = new BoundVolumes(client, source.compose(), err);
-        notes.warnings().forEach(warning -> err.println(Printable.of(warning)));
         bound.requireUnambiguous(plan, files.choosesBinds());
         if (dryRun) {
             output.print(out, plan, o -> changes(plan).print(o));

@@ -59,14 +59,14 @@ final class DeployFiles {
             names = "--binds",
             paramLabel = "host|volumes",
             description =
-                    "Share the writable directories that a Compose file binds with this host, or copy them once into replicated volumes (default: the deployment's last choice, or host).")
+                    "Share the writable directories and files that a Compose file binds with this host, or copy them once into replicated volumes (default: the deployment's last choice, or host).")
     private String binds;
 
     @Option(
             names = "--keep-bind",
             paramLabel = "DIRECTORY",
             converter = TextFiles.AsTyped.class,
-            description = "Exclude this directory from '--binds volumes'. Repeatable.")
+            description = "Exclude this directory or file from '--binds volumes'. Repeatable.")
     private List<Path> keptBinds = List.of();
 
     /**
@@ -164,6 +164,7 @@ final class DeployFiles {
         Binds earlier = "host".equals(binds) || !keptBinds.isEmpty() ? Binds.ON_HOST : remembered.apply(asGiven.name());
         Translation compose = earlier.volumes() ? translate.apply(earlier) : asGiven;
         compose.warnings().forEach(warning -> context.err().println("warning: " + Printable.of(warning)));
+        compose.requireSingleWriters();
         return new Source(first, text, compose);
     }
 

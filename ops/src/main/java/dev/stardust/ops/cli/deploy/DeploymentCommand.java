@@ -11,6 +11,7 @@ import dev.stardust.ops.cli.support.JobMessagePrinter;
 import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.cli.support.ResultCommand;
 import dev.stardust.ops.cli.support.TextTable;
+import dev.stardust.ops.cli.vm.OutdatedCopies;
 import dev.stardust.ops.cli.vm.PsCommand;
 import dev.stardust.ops.resource.DeploymentSnapshots;
 import dev.stardust.ops.resource.Deployments;
@@ -21,10 +22,12 @@ import dev.stardust.ops.resource.Deployments.Summary;
 import dev.stardust.ops.resource.Deployments.Version;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Operation;
+import dev.stardust.ops.resource.Vms;
 import java.io.PrintWriter;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
@@ -289,6 +292,10 @@ public final class DeploymentCommand {
     static final class Start extends Deploying {
         @Override
         protected Plan fetch(ApiClient client) {
+            OutdatedCopies copies = new OutdatedCopies(client);
+            Stream.of(client.ask(Vms.LIST, null))
+                    .filter(vm -> name.equals(vm.deployment()))
+                    .forEach(vm -> copies.report(vm.name()));
             return follow(client, Deployments.START, null, "starting");
         }
     }

@@ -2,7 +2,6 @@ package dev.stardust.ops.cli.deploy;
 
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.cli.support.ResultCommand;
 import dev.stardust.ops.compose.Preparation;
 import dev.stardust.ops.compose.StorageNotes;
@@ -50,7 +49,6 @@ public final class PlanCommand extends ResultCommand<Plan> {
                         client, source, bound.areIncomplete() ? Deployments.PLAN : Deployments.KEEP_PLAN, query),
                 Plan.class);
         notes = source.storageNotes(overrides.name());
-        notes.warnings().forEach(warning -> err.println(Printable.of(warning)));
         bound.requireUnambiguous(plan, files.choosesBinds());
         return plan;
     }
@@ -61,7 +59,7 @@ public final class PlanCommand extends ResultCommand<Plan> {
         DeployCommand.printLimits(out, source, notes);
         out.println(
                 plan.id() == null
-                        ? "this plan is not saved, because directories must be copied first. To apply it, run 'stardust deploy' with the same options"
+                        ? "this plan is not saved, because bound files must be copied first. To apply it, run 'stardust deploy' with the same options"
                         : "to apply this plan: stardust deploy --plan " + plan.id());
     }
 }

@@ -10,13 +10,12 @@ import dev.stardust.ops.cli.support.Interruption;
 import dev.stardust.ops.cli.support.JobMessagePrinter;
 import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.cli.support.ResultCommand;
+import dev.stardust.ops.cli.support.SecretUpload;
 import dev.stardust.ops.cli.support.TextTable;
-import dev.stardust.ops.cli.support.Upload;
 import dev.stardust.ops.copy.DirectoryValue;
 import dev.stardust.ops.resource.Secrets;
 import dev.stardust.ops.resource.Secrets.Secret;
 import dev.stardust.ops.resource.Secrets.Stored;
-import java.io.ByteArrayInputStream;
 import java.io.Console;
 import java.io.IOException;
 import java.io.InputStream;
@@ -27,7 +26,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
-import java.util.function.Function;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
@@ -42,8 +40,6 @@ import picocli.CommandLine.Parameters;
         footer = "stardust secret ls",
         subcommands = {SecretCommand.Store.class, SecretCommand.Ls.class, SecretCommand.Remove.class})
 public final class SecretCommand {
-    /** A larger value is uploaded in parts. */
-    private static final int INLINE_BYTES = 2 << 20;
 
     static void requireSupport(ApiClient client, String what) {
         try {
@@ -57,25 +53,11 @@ public final class SecretCommand {
         }
     }
 
-    /** Makes a value available to the node, and sends the request that names it. */
-    static Stored send(
-            ApiClient client, String name, byte[] value, boolean directory, Function<Secrets.Value, Stored> request) {
-        return value.length <= INLINE_BYTES
-                ? request.apply(new Secrets.Value(value, null, directory))
-                : Upload.to(
-                        client,
-                        new ByteArrayInputStream(value),
-                        null,
-                        path -> request.apply(new Secrets.Value(
-                                null, Path.of(path).getParent().getFileName().toString(), directory)));
-    }
-
     /** Sets a secret, and prints the progress of the restarts. */
     static Stored set(ApiClient client, String name, byte[] value, boolean directory) {
         PrintWriter err = new PrintWriter(CliContext.current().err(), true, Charset.defaultCharset());
-        return send(
+        return SecretUpload.send(
                 client,
-                name,
                 value,
                 directory,
                 request -> ApiClient.read(

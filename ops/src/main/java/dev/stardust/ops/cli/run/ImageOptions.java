@@ -43,7 +43,7 @@ final class ImageOptions {
             names = {"-v", "--volume"},
             paramLabel = "NAME|DIR:/path[:ro]",
             description = {
-                "Mount a volume (NAME) or a directory of this host (/srv/data, ./data) at /path. Repeatable.",
+                "Mount a volume (NAME) or a directory or file of this host (/srv/data, ./data) at /path. Repeatable. Only one VM at a time can write to a path of the host, unless the mount has :nolock.",
                 "A volume is created if it does not exist, and outlives the VM. Append :ro for read-only"
                         + " access, :replicated to copy flushed writes to other hosts, :dedup to deduplicate writes,"
                         + " or :size=2GiB to set the size"

@@ -37,7 +37,7 @@ public final class DeviceCommand {
                 names = {"-v", "--volume"},
                 paramLabel = "SOURCE:PATH[:ro]",
                 description =
-                        "Mount a volume (NAME:/path) or a host directory (./directory:/path), as with 'stardust run'. A missing volume is created.")
+                        "Mount a volume (NAME:/path) or a host directory or file (./directory:/path), as with 'stardust run'. A missing volume is created.")
         private String volume;
 
         @Option(

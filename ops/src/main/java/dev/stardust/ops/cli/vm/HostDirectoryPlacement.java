@@ -8,6 +8,7 @@ import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Uploads;
 import dev.stardust.ops.resource.Vms;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
@@ -19,6 +20,8 @@ import java.util.Map;
  * <p>Internal: not part of the supported API.
  */
 public final class HostDirectoryPlacement {
+
+    private static final String USE_VOLUME = "use a volume ('-v NAME:/path') and 'stardust cp'";
 
     private HostDirectoryPlacement() {}
 
@@ -38,37 +41,38 @@ public final class HostDirectoryPlacement {
         if (folder == null) {
             return;
         }
-        String here = localHost(client, folder);
+        String here = localHost(client, folder, USE_VOLUME);
         Object wanted = vm.putIfAbsent("host", here);
         if (wanted != null && !wanted.equals(here)) {
-            throw refused(folder, "--host places the VM on " + wanted + ". Omit --host");
+            throw refused(folder, "--host places the VM on " + wanted + ". Omit --host", USE_VOLUME);
         }
     }
 
     /** Checks that an existing VM is on the host of the connected node, and that this node sees the directory. */
     static void requireOnHostOf(ApiClient client, Object folder, String vm) {
         String host = client.tree(Vms.GET, null, "", vm).path("host").asText();
-        if (!host.equals(localHost(client, folder))) {
-            throw refused(folder, "VM " + vm + " is on " + host + ". Run this command on that host");
+        if (!host.equals(localHost(client, folder, USE_VOLUME))) {
+            throw refused(folder, "VM " + vm + " is on " + host + ". Run this command on that host", USE_VOLUME);
         }
     }
 
     /** Returns the name of the connected node's host, which must have the directory. */
-    public static String localHost(ApiClient client, Object folder) {
+    public static String localHost(ApiClient client, Object folder, String remedy) {
         if (!isHere(client, Path.of(folder.toString()))) {
             throw refused(
                     folder,
                     "the node at " + client.address()
-                            + " runs on another machine or may not read it. Run this command on the node's host");
+                            + " runs on another machine or may not read it. Run this command on the node's host",
+                    remedy);
         }
         return client.ask(Nodes.SELF, null).name();
     }
 
-    private static CliException refused(Object folder, String why) {
+    private static CliException refused(Object folder, String why, String remedy) {
         return new CliException(
                 CliException.REFUSED,
-                "cannot share the directory " + folder + ": it is on this machine, but " + why
-                        + ", or use a volume ('-v NAME:/path') and 'stardust cp'");
+                "cannot share the " + (Files.isRegularFile(Path.of(folder.toString())) ? "file " : "directory ")
+                        + folder + ": it is on this machine, but " + why + ", or " + remedy);
     }
 
     /**

@@ -158,6 +158,7 @@ public final class LifecycleCommands {
     public static final class Start extends OnVms {
         @Override
         void apply(ApiClient client, String vm) {
+            new OutdatedCopies(client).report(vm);
             client.ask(Vms.START, null, vm);
         }
     }
@@ -170,6 +171,7 @@ public final class LifecycleCommands {
     public static final class Restart extends Stop {
         @Override
         void apply(ApiClient client, String vm) {
+            new OutdatedCopies(client).report(vm);
             stop(client, vm, client.tree(Vms.GET, null, "", vm));
             try {
                 client.ask(Vms.START, null, vm);

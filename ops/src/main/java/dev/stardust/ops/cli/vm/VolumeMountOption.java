@@ -2,6 +2,7 @@ package dev.stardust.ops.cli.vm;
 
 import dev.stardust.ops.cli.CliContext;
 import dev.stardust.ops.cli.CliException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
@@ -11,8 +12,8 @@ import java.util.Set;
 import java.util.regex.Pattern;
 
 /**
- * Parses a {@code -v} value: a volume, {@code NAME:/path[:ro|:rw][:size=2GiB]}, or a host directory, {@code
- * ./directory:/path[:ro|:rw]}.
+ * Parses a {@code -v} value: a volume, {@code NAME:/path[:ro|:rw][:size=2GiB]}, or a directory or file of the host, {@code
+ * ./directory:/path[:ro|:rw][:nolock]}.
  *
  * <p>Internal: not part of the supported API.
  */
@@ -39,6 +40,9 @@ public final class VolumeMountOption {
         Map<String, Object> volume = new LinkedHashMap<>();
         volume.put(folder ? "folder" : "name", folder ? absolute(parts.get(0), text) : parts.get(0));
         volume.put("path", parts.get(1).replaceFirst("(?<=[^/])/\\z", ""));
+        if (folder && Files.isRegularFile(Path.of((String) volume.get("folder")))) {
+            volume.put("type", "file");
+        }
         for (String part : parts.subList(2, parts.size())) {
             if (folder) {
                 addToFolder(part, volume, text);
@@ -70,7 +74,9 @@ public final class VolumeMountOption {
             if (word.startsWith(SIZE)) {
                 throw wrong("size= does not apply to a host directory", text);
             }
-            if (!NEEDLESS.contains(word)) {
+            if (word.equals("nolock")) {
+                volume.put("locks", false);
+            } else if (!NEEDLESS.contains(word)) {
                 add(word, volume, text);
             }
         }
@@ -88,7 +94,7 @@ public final class VolumeMountOption {
             before = volume.put(part, true);
         } else {
             throw wrong(
-                    "the only options after the path are ro, rw, replicated, dedup and size=2GiB, separated by colons",
+                    "the only options after the path are ro, rw, replicated, dedup and size=2GiB, separated by colons. A path of the host also takes nolock",
                     text);
         }
         if (before != null) {

@@ -5,6 +5,8 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.ops.cli.CliException;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.List;
@@ -16,6 +18,7 @@ import net.jqwik.api.constraints.CharRange;
 import net.jqwik.api.constraints.Chars;
 import net.jqwik.api.constraints.StringLength;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
@@ -43,6 +46,15 @@ class VolumeMountOptionTest {
         assertEquals(
                 Map.of("folder", System.getProperty("user.home") + "/x", "path", "/w"),
                 VolumeMountOption.parse("~/x:/w"));
+    }
+
+    @Test
+    void aHostFileCanBeMountedWithoutLocks(@TempDir Path directory) throws IOException {
+        String file = Files.createFile(directory.resolve("f")).toString();
+
+        assertEquals(
+                Map.of("folder", file, "path", "/f", "type", "file", "locks", false),
+                VolumeMountOption.parse(file + ":/f:nolock"));
     }
 
     @ParameterizedTest
