@@ -91,8 +91,8 @@ static void update(const char *source) {
     bool is_new = !exists(file);
     if (is_new || !has_same_content(source, applied)) {
         if (!is_new && !has_same_content(file, source) && !has_same_content(file, applied)) {
-            job_exit(EEXIST, "the file has changed both in the VM and at its source. Undo the edit of the source, copy the VM's file "
-                             "over it with 'stardust cp', and edit it again after a deploy");
+            job_exit(EEXIST, "the file has changed both in the VM and at its source. Undo the edit of the source and deploy. "
+                             "Then fetch the VM's file with 'stardust cp'");
         }
         copy(source, unfinished);
         rename_durably(unfinished, pending);

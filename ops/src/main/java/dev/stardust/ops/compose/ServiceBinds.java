@@ -140,7 +140,7 @@ final class ServiceBinds {
                         .newMap()
                         .put("name", name)
                         .put("path", path)
-                        .put("readOnly", bind.readOnly && !isFile ? true : null)
+                        .put("readOnly", (bind.readOnly && !isFile) ? true : null)
                         .put("durability", "replicated")
                         .put("shared", uses.needsServer(root) ? true : null)
                         .put(
@@ -169,7 +169,7 @@ final class ServiceBinds {
                         .put("path", bind.target)
                         .put("type", Files.isRegularFile(bind.source) ? "file" : null)
                         .put("readOnly", bind.readOnly ? true : null)
-                        .put("locks", bind.locks || bind.readOnly ? null : false));
+                        .put("locks", (bind.locks || bind.readOnly) ? null : false));
     }
 
     private void warn(String service, Value mount, String text) {

@@ -117,7 +117,7 @@ final class SecretFields {
                             file.wholeNumber("uid", 0, 0, MAX_ID),
                             file.wholeNumber("gid", 0, 0, MAX_ID),
                             keptIn,
-                            readOnly && keptIn != null ? true : null)));
+                            (readOnly && keptIn != null) ? true : null)));
             file.finish();
         }
     }

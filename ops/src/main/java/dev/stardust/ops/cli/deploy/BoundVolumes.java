@@ -105,6 +105,9 @@ final class BoundVolumes {
                                 + "'. To use the volume as it is, run 'stardust rm --force "
                                 + String.join(" ", binding) + "'");
             }
+            if (all().get(name).isFile()) {
+                requireApplicableEdit(plan, mounts, name);
+            }
             if (!mounted && chosen) {
                 err.println(Printable.of("warning: volume " + name + " exists, so " + path + " is not copied again"));
             }
@@ -114,6 +117,17 @@ final class BoundVolumes {
                 requireChoiceOfHost(name, path, chosen);
             }
         });
+    }
+
+    private void requireApplicableEdit(Plan plan, Map<String, List<JsonNode>> mounts, String volume) {
+        plan.changes().stream()
+                .filter(change -> change.change().equals("restart"))
+                .map(Change::vm)
+                .forEach(vm -> mounts.get(vm).stream()
+                        .filter(mount -> mount.path("name").asText().equals(volume))
+                        .forEach(mount -> new KeptFile(
+                                        client, vm, mount.path("path").asText())
+                                .requireNoConflict(all().get(volume).path())));
     }
 
     private void requireChoiceOfHost(String volume, Path path, boolean chosen) {

@@ -15,8 +15,8 @@ import java.nio.file.StandardOpenOption;
 import java.util.Arrays;
 import java.util.UUID;
 
-/** Copies one file to or from a VM through the node's API. Used with older guest agents. */
-final class GuestFile {
+/** Copies one file to or from a VM through the node's API. It also works with older guest agents. Internal: not part of the supported API. */
+public final class GuestFile {
     private static final int PART_BYTES = 64 << 10;
     private static final int PERMISSIONS = 0777;
 
@@ -25,7 +25,7 @@ final class GuestFile {
     private final String path;
     private final String id = UUID.randomUUID().toString();
 
-    GuestFile(ApiClient client, String vm, String path) {
+    public GuestFile(ApiClient client, String vm, String path) {
         this.client = client;
         this.vm = vm;
         this.path = path;
@@ -104,7 +104,7 @@ final class GuestFile {
     }
 
     /** Writes the file's content to {@code out}. */
-    void write(OutputStream out) throws IOException {
+    public void write(OutputStream out) throws IOException {
         long size = fetched().size();
         long[] at = {0};
         parts(size, (offset, data) -> {
