@@ -31,7 +31,9 @@ export function following(
 export function apply(plan: Plan, command: string): Action {
   const name = plan.deployment ?? "";
   const interrupted = (plan.changes ?? []).filter((change) => change.change === "restart" || change.change === "stop");
-  const erased = (plan.changes ?? []).filter((change) => change.freshDisk).map((change) => change.vm);
+  const erased = (plan.changes ?? [])
+    .filter((change) => change.freshDisk && !change.savesDisk)
+    .map((change) => change.vm);
   const loss = erased.length > 0 ? ` The data on the disks of ${erased.join(", ")} is deleted.` : "";
   const names =
     interrupted.length > 8 ? `${interrupted.length} VMs` : interrupted.map((change) => change.vm).join(", ");

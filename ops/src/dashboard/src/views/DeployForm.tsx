@@ -31,6 +31,7 @@ function stepOf(change: Change): Step {
   const details = [
     change.differences?.join(", "),
     change.freshDisk && "its disk is reset",
+    change.savesDisk && "the old disk is kept as a snapshot",
     change.olderImage && "keeps a disk of an older image",
     change.change === "gone" && "left unchanged",
     change.warning,

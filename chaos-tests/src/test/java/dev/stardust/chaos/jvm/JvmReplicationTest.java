@@ -1,8 +1,12 @@
 package dev.stardust.chaos.jvm;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.file.Files;
+import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** Checks which writes survive the loss of a host. */
@@ -26,10 +30,59 @@ class JvmReplicationTest extends OnThreeHosts {
 
         user.await("/vms/db", "host", "node-2");
         assertEquals("first\nmigrated\nadopted\n", shell("db", "cat /data/rows"));
-        assertEquals(1, user.type("exec db cat /note").code(), "the root disk is not replicated");
+        assertEquals("local\n", shell("db", "cat /note"));
         cluster.startNode("node-3");
         await(
                 "node-3 has deleted its stale volume",
                 () -> Files.notExists(cluster.member("node-3").data().resolve("volumes/rows")));
+    }
+
+    @Test
+    void aFailoverLosesOnlyTheWritesThatTheUserHasGivenUp() throws Exception {
+        String vms = Stream.of("name: kept", "name: disposable, restartFrom: image", "name: local, durability: local")
+                .map(vm -> "{" + VM + vm + ", restart: always, " + on("node-3") + "}")
+                .collect(Collectors.joining(", "));
+        user.with("deploy", "name: roots\nvms: [" + vms + "]").ok();
+        for (String vm : List.of("kept", "disposable", "local")) {
+            shell(vm, "echo first >/rows; sync");
+        }
+        user.out("snapshot create kept --name saved");
+        user.out("run -d --name copy --from saved");
+        if (!user.of("copy", "host").equals("node-3")) {
+            user.out("migrate copy --to node-3");
+        }
+        shell("copy", "echo second >>/rows; sync");
+        List.of("kept", "disposable", "copy").forEach(user::awaitFailoverReady);
+        assertTrue(user.out("explain local").contains("its disks have 'durability: local'"));
+
+        cluster.loseHost("node-3");
+        for (String vm : List.of("kept", "disposable", "copy")) {
+            await(vm + " has failed over", () -> !user.of(vm, "host").equals("node-3"));
+        }
+        assertEquals("first\n", shell("kept", "cat /rows"));
+        assertEquals("first\nsecond\n", shell("copy", "cat /rows"));
+        assertEquals("", shell("disposable", "cat /rows; true"));
+        assertEquals("node-3", user.of("local", "host"));
+        cluster.startNode("node-3");
+        assertEquals("first\n", shell("local", "cat /rows"));
+    }
+
+    @Test
+    void aVmThatStartedWithoutCopiesGetsThemAtItsNextStart() throws Exception {
+        String file = "name: late\nvms: [{" + VM + "name: db, restart: always, " + on("node-2") + "%s}]";
+        user.with("deploy", file.formatted(", restartFrom: image")).ok();
+        shell("db", "echo first >/rows; sync");
+        user.with("deploy", file.formatted("")).ok();
+        await(
+                "the cluster lists db",
+                () -> user.get("/cluster").at("/withoutCopies/0").asText().equals("db"));
+        assertTrue(user.out("explain db").contains("They get copies at its next start"));
+
+        user.out("restart db");
+        user.awaitFailoverReady("db");
+        assertEquals(0, user.get("/cluster").path("withoutCopies").size());
+        cluster.loseHost("node-2");
+        await("db has failed over", () -> !user.of("db", "host").equals("node-2"));
+        assertEquals("first\n", shell("db", "cat /rows"));
     }
 }

@@ -95,6 +95,25 @@ class JvmServiceTest extends OnThreeHosts {
         assertEquals(List.of(first, second), List.of(imageOf("web"), imageOf("cache")));
     }
 
+    @Test
+    void aChangedImageRunsOrFailsTheDeployAndTheOldDiskBecomesASnapshot() throws Exception {
+        String site = entry("site", IDLE, "%s").replace(JvmCluster.LINUX + ",", "release,");
+        String job = entry("job", "true", "schedule: '0 0 1 1 *', freshDisk: true")
+                .replace(JvmCluster.LINUX + ",", "release,");
+        String first = importRelease("3");
+        deploy("", site.formatted(""), job).ok();
+        shell("site", "echo rows >/file");
+        String second = importRelease("4");
+        deploy("", site.formatted(""), job).refused(6, "'freshDisk: true'");
+        assertEquals(first, imageOf("site"));
+
+        deploy("", site.formatted("freshDisk: true"), job).ok();
+        assertEquals(List.of(second, second), List.of(imageOf("site"), imageOf("job")));
+        assertEquals("", shell("site", "cat /file; true"));
+        user.out("run -d --name old --from " + user.out("snapshot ls -q site").strip());
+        assertEquals("rows\n", shell("old", "cat /file"));
+    }
+
     private String importRelease(String version) throws Exception {
         Path root = Files.createDirectories(cluster.folder().resolve("release/etc"));
         Files.writeString(root.resolve("os-release"), "ID=fake" + version + "\n");

@@ -92,7 +92,10 @@ class HostShutdownTest {
                 .ok();
         for (String vm : durabilities.keySet()) {
             write(vm);
-            user.await("/vms/" + vm + "/explanation", "death", "no other host can take it right now");
+            user.await(
+                    "/vms/" + vm + "/explanation",
+                    "death",
+                    durabilities.get(vm).equals("local") ? "durability: local" : "no other host can take it right now");
         }
     }
 
@@ -175,7 +178,7 @@ class HostShutdownTest {
     @Test
     void allHostsShutDownAtOnceAndNoVmLosesData() throws Exception {
         run("safe", "--restart always --durability replicated");
-        run("local", "--restart always");
+        run("local", "--restart always --durability local");
         run("plain", "--restart never");
         List<FutureTask<Void>> reboots = new ArrayList<>();
         for (Member host : hosts.nodes().members()) {

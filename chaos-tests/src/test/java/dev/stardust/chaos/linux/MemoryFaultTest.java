@@ -115,7 +115,7 @@ class MemoryFaultTest {
                         "deploy",
                         "name: pair\nvms:\n" + common
                                 + "name: safe, persistentMemory: '8MiB,durability=replicated,saveEvery=1h'}\n" + common
-                                + "name: local, persistentMemory: 8MiB}")
+                                + "name: local, restartFrom: image, persistentMemory: 8MiB}")
                 .ok();
         MemoryVm safe = new MemoryVm(operator, "safe");
         MemoryVm local = new MemoryVm(operator, "local");

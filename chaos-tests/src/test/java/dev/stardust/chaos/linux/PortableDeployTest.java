@@ -95,7 +95,7 @@ class PortableDeployTest {
         Answer fresh = deploy(vm("web", "128MiB") + "    diskSize: 12GiB\n", "--prune", "--fresh-disk", "web")
                 .ok();
         assertTrue(
-                fresh.err().contains("restarting web with a fresh disk; the data on its old disk is lost"),
+                fresh.err().contains("restarting web with a fresh disk; its old disk is kept as a snapshot"),
                 fresh::toString);
         assertEquals("stopped", pair.vm("old").path("state").asText());
         assertEquals("stopped", pair.vm("late").path("state").asText());

@@ -1,7 +1,6 @@
 package dev.stardust.chaos.linux;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Operator;
@@ -266,8 +265,7 @@ class ReplicatedDisksTest {
         deploy("local");
         note("web", "again");
         assertEquals("local replicated again", notes("web"));
-        user.awaitFailoverReady("web");
-        assertFalse(user.of("web/explanation", "death").contains("replicas"));
+        assertTrue(user.of("web/explanation", "death").contains("durability: local"));
     }
 
     @Test

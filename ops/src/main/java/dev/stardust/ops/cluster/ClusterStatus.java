@@ -16,6 +16,7 @@ import dev.stardust.scheduler.placement.LossPlan;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.CopyEntry;
 import dev.stardust.vm.catalog.CpuBaseline;
+import dev.stardust.vm.catalog.DefaultReplication;
 import dev.stardust.vm.catalog.HostLabels;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -88,7 +89,8 @@ public record ClusterStatus(
                 picture.full().stream().map(picture::hostName).sorted().toList(),
                 switching(tlsStage, picture),
                 losses(picture, registry.voters()),
-                CpuBaseline.difference(picture).orElse(null));
+                CpuBaseline.difference(picture).orElse(null),
+                DefaultReplication.awaitingStart(picture));
     }
 
     private static List<Nodes.Loss> losses(Picture picture, List<String> voters) {

@@ -74,7 +74,8 @@ final class ServiceEntry {
                         this::health,
                         () -> networks.addTo(vm, name),
                         () -> mounts.addTo(vm, name),
-                        () -> Translation.extend(vm, service))
+                        () -> Translation.extend(vm, service),
+                        this::disposableRoot)
                 .forEach(step -> findings.attempt(path, step));
         findings.attempt(path, () -> {
             storeVariables();
@@ -94,6 +95,19 @@ final class ServiceEntry {
                     "deploy.restart_policy");
         });
         return vm;
+    }
+
+    /** As in Docker, only the volumes hold data. A service whose {@code x-stardust} asks for more keeps its root in a failover. */
+    private void disposableRoot() {
+        boolean recreates = vm.get("recreate")
+                .flag(translation.project.root.get("x-stardust").get("recreate").flag(true));
+        boolean restarts = !vm.get("restart").string("no").matches("no|never") || vm.has("schedule");
+        if (recreates
+                && restarts
+                && Stream.of("restartFrom", "durability", "disks", "persistentMemory")
+                        .noneMatch(vm::has)) {
+            vm.put("restartFrom", "image");
+        }
     }
 
     private void image() {

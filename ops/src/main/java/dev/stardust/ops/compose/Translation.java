@@ -99,7 +99,7 @@ public final class Translation {
         List<Value> vms = entries.keySet().stream()
                 .map(service -> new ServiceEntry(this, service, jobs.contains(service)).translate(networks, mounts))
                 .toList();
-        document = root.newMap().put("name", name).put("prefix", true);
+        document = root.newMap().put("name", name).put("prefix", true).put("recreate", true);
         extend(document, root);
         Map<String, Path> replaced = new TreeMap<>();
         boundVolumes.forEach((volume, bound) -> {

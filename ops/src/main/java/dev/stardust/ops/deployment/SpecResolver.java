@@ -8,6 +8,7 @@ import dev.stardust.ops.resource.Deployments.Change;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.rights.SpecRights;
 import dev.stardust.scheduler.actor.DeployOptions;
+import dev.stardust.scheduler.actor.DeploymentPlan;
 import dev.stardust.scheduler.actor.LiveChanges;
 import dev.stardust.scheduler.actor.VmChange;
 import dev.stardust.scheduler.deploy.DiskResize;
@@ -55,6 +56,7 @@ public record SpecResolver(
 
     CompletionStage<Resolved> withLiveChanges(
             DeploymentSpec spec, Resolved wanted, Revision revision, Set<String> scaled) {
+        requireLeaderKeepsDisks(spec, wanted, options(spec, wanted, revision, null, scaled));
         return LiveChanges.ask(
                         hostDesk.get(),
                         wanted.picture(),
@@ -63,6 +65,27 @@ public record SpecResolver(
                         options(spec, wanted, revision, null, scaled))
                 .thenApply(verdicts ->
                         new Resolved(wanted.picture(), wanted.vms(), wanted.resizes(), verdicts, wanted.purpose()));
+    }
+
+    /** A leader of 0.4 would neither refuse a changed image, nor keep a replaced disk as a snapshot. */
+    private static void requireLeaderKeepsDisks(DeploymentSpec spec, Resolved wanted, DeployOptions options) {
+        Picture picture = wanted.picture();
+        if (!picture.allHaveLevel(HostEntry.SAFE_DEFAULTS_LEVEL)
+                && DeploymentPlan.of(picture, spec.name(), wanted.vms(), options).changes().stream()
+                        .anyMatch(change -> change.savesDisk() != null)) {
+            picture.requireLevel(HostEntry.SAFE_DEFAULTS_LEVEL);
+        }
+    }
+
+    /** A leader of 0.4 would take the disks of an existing VM for disposable as soon as its file has {@code recreate}. */
+    private static List<VmEntry> forAnyLeader(Picture picture, List<VmEntry> wanted) {
+        return picture.allHaveLevel(HostEntry.SAFE_DEFAULTS_LEVEL)
+                ? wanted
+                : wanted.stream()
+                        .map(vm -> picture.find(Kind.VMS, vm.spec().name())
+                                .map(vm::onKeptDisksOf)
+                                .orElse(vm))
+                        .toList();
     }
 
     static Plan describe(Resolved wanted, String deployment, List<VmChange> changes) {
@@ -82,7 +105,8 @@ public record SpecResolver(
                         picture.find(Kind.HOSTS, change.host())
                                 .filter(host -> specs.containsKey(change.vm()))
                                 .flatMap(host -> host.warningFor(specs.get(change.vm())))
-                                .orElse(null)))
+                                .orElse(null),
+                        change.savesDisk()))
                 .toList();
         return new Plan(deployment, all, null, null, null);
     }
@@ -163,7 +187,7 @@ public record SpecResolver(
                                     .anyMatch(resize -> resize.to() != null)) { // An older node would ignore it.
                                 picture.requireLevel(HostEntry.VM_TRACKING_LEVEL);
                             }
-                            return new Resolved(picture, entries, resizes, LiveChanges.NONE);
+                            return new Resolved(picture, forAnyLeader(picture, entries), resizes, LiveChanges.NONE);
                         },
                         io);
     }

@@ -277,13 +277,14 @@ public final class Deployments {
      *
      * @param change {@code new}, {@code same}, {@code live}, {@code restart}, {@code gone} or {@code stop}
      * @param differences the fields that change, named as in deployment files
-     * @param freshDisk whether the VM loses the data that it wrote to its disks
+     * @param freshDisk whether the VM's disks are replaced
      * @param olderImage whether the VM keeps a disk from an image that the file no longer refers to
      * @param needsRestart the reason for each field that cannot change live; missing unless the size or devices of a
      *     running Linux VM change
      * @param drift the fields that differ from the file because of {@code update} or {@code device}; missing if there
      *     are none
      * @param warning which limits the host cannot enforce on a container, or null
+     * @param savesDisk true if the replaced disks are kept as a snapshot; otherwise missing
      */
     public record Change(
             String vm,
@@ -297,29 +298,6 @@ public final class Deployments {
             List<String> differences,
             Map<String, String> needsRestart,
             List<String> drift,
-            String warning) {
-        /** A change without a warning. */
-        public Change(
-                String vm,
-                String change,
-                String host,
-                boolean freshDisk,
-                boolean olderImage,
-                List<String> differences,
-                Map<String, String> needsRestart,
-                List<String> drift) {
-            this(vm, change, host, freshDisk, olderImage, differences, needsRestart, drift, null);
-        }
-
-        /** Creates a change without restart reasons or drift. */
-        public Change(
-                String vm,
-                String change,
-                String host,
-                boolean freshDisk,
-                boolean olderImage,
-                List<String> differences) {
-            this(vm, change, host, freshDisk, olderImage, differences, null, null);
-        }
-    }
+            String warning,
+            Boolean savesDisk) {}
 }

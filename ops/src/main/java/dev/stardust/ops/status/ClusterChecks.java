@@ -51,6 +51,14 @@ public final class ClusterChecks {
         if (cluster.cpuDifference() != null) {
             findings.add(Finding.warning("cpus", cluster.cpuDifference(), CpuBaseline.SET_CLUSTER));
         }
+        if (cluster.withoutCopies() != null && !cluster.withoutCopies().isEmpty()) {
+            String vms = String.join(" ", cluster.withoutCopies());
+            findings.add(Finding.warning(
+                    "failover",
+                    "these VMs would wait for their host, because their disks get copies on other hosts only at their next start: "
+                            + vms,
+                    "stardust restart " + vms));
+        }
         if (cluster.hosts() > 1 && cluster.losses() != null) {
             cluster.losses()
                     .forEach(loss -> findings.add(

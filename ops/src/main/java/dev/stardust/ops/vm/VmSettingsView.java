@@ -2,6 +2,7 @@ package dev.stardust.ops.vm;
 
 import dev.stardust.hypervisor.boot.BootSpec;
 import dev.stardust.ops.resource.VmSettings;
+import dev.stardust.vm.catalog.DefaultReplication;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.GcPolicy;
@@ -64,7 +65,7 @@ final class VmSettingsView {
                 unless(List.of(), networks(spec)),
                 unless(Map.of(), devices(spec)),
                 spec.extras().dedup(),
-                spec.extras().durability(),
+                durability(vm),
                 spec.strict() ? "strict" : null,
                 label(unless(Hypervisor.AUTO, spec.hypervisor())),
                 unless("", vm.host()),
@@ -72,13 +73,13 @@ final class VmSettingsView {
                 unless(placement(Rules.NONE), placement(rules)),
                 unless(0, rules.priority()),
                 unless(true, !rules.stays()),
-                label(unless(Rules.Origin.IMAGE, rules.from())),
+                label(rules.fromImage() == null ? unless(Rules.Origin.IMAGE, rules.from()) : rules.from()),
                 rules.idleTimeoutS(),
                 gc(rules.gc()),
                 schedule(vm.snapshots()),
                 unless(Map.of(), dependsOn),
                 unless(false, rules.has(Startup.Role.JOB)),
-                rules.freshDisk(),
+                (rules.freshDisk() == null && rules.keepsDisk() != null) ? Boolean.FALSE : rules.freshDisk(),
                 rules.minCopies(),
                 rules.recreate(),
                 rules.schedule() == null ? null : rules.schedule().cron(),
@@ -100,6 +101,15 @@ final class VmSettingsView {
                                 Map.Entry::getKey,
                                 limit -> limit.getValue().soft() + ":"
                                         + limit.getValue().hard()));
+    }
+
+    private static String durability(VmEntry vm) {
+        if (vm.spec().extras().replicatesDisks()) {
+            return DefaultReplication.isAutomatic(vm.spec())
+                    ? "replicated"
+                    : vm.spec().extras().durability();
+        }
+        return vm.ruled().localDisks() == null ? null : "local";
     }
 
     /** Returns null for a default, which the API omits. */

@@ -160,6 +160,9 @@ class CopiedSettingsTest {
                     .pruneReplicas(true)
                     .minCopies(1)
                     .recreate(true)
+                    .fromImage(true)
+                    .localDisks(true)
+                    .keepsDisk(true)
                     .schedule(new JobSchedule("0 0 * * *", "UTC"))
                     .build())
             .build();
@@ -215,6 +218,8 @@ class CopiedSettingsTest {
             entry("spec.extras.folders", "host directories must be granted again"),
             entry("rules.freshDisk", "only a deploy uses it"),
             entry("rules.recreate", "only a deploy uses it"),
+            entry("rules.keepsDisk", "only a deploy uses it"),
+            entry("rules.fromImage", "only the request for a VM can give up its writes"),
             entry("rules.schedule", "only the job of a deployment has one"),
             entry("rules.pruneReplicas", "only a deploy uses it"));
 
@@ -231,28 +236,23 @@ class CopiedSettingsTest {
             entry("rules.minCopies", "a stranger's VM must not weaken the replication"),
             entry("rules.restart", "a stranger's VM must not restart itself"),
             entry("rules.tries", "a stranger's VM must not restart itself"),
+            entry("rules.localDisks", "a stranger's VM must not weaken the replication"),
             entry("rules.from", "a stranger's VM must not restart itself"),
             entry("snapshots", "a stranger's VM must not fill the chunk store"));
 
-    private static final Map<String, String> NOT_IN_INSPECT = Map.of(
-            "spec.name",
-            "shown as the key of the entry",
-            "spec.extras.shape.sockets",
-            "shown as the length of the list of sockets",
-            "spec.boot.kernel",
-            "shown as a description of the kernel",
-            "rules.pruneReplicas",
-            "it concerns the other VMs of the entry",
-            "rules.startup.entry",
-            "the VM's name begins with it",
-            "spec.extras.volumes.populate",
-            "it matters only while the volume is empty",
-            "spec.linux",
-            "the image decides it, and 'image inspect' shows it",
-            "spec.extras.volumes.sizeMib",
-            "the volume has the current size, and 'volume ls' shows it",
-            "spec.extras.volumes.content",
-            "saved state");
+    private static final Map<String, String> NOT_IN_INSPECT = Map.ofEntries(
+            entry("spec.name", "shown as the key of the entry"),
+            entry("spec.extras.shape.sockets", "shown as the length of the list of sockets"),
+            entry("spec.boot.kernel", "shown as a description of the kernel"),
+            entry("rules.pruneReplicas", "it concerns the other VMs of the entry"),
+            entry("rules.startup.entry", "the VM's name begins with it"),
+            entry("spec.extras.volumes.populate", "it matters only while the volume is empty"),
+            entry("spec.linux", "the image decides it, and 'image inspect' shows it"),
+            entry("spec.extras.volumes.sizeMib", "the volume has the current size, and 'volume ls' shows it"),
+            entry("spec.extras.volumes.content", "saved state"),
+            entry("rules.fromImage", "shown as restartFrom, which the sample sets otherwise"),
+            entry("rules.localDisks", "shown as durability, which the sample sets otherwise"),
+            entry("rules.keepsDisk", "shown as freshDisk, which the sample sets otherwise"));
 
     private static boolean covers(String listed, String field) {
         return field.equals(listed) || field.startsWith(listed + ".");

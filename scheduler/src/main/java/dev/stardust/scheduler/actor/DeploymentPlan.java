@@ -441,8 +441,9 @@ public final class DeploymentPlan {
         }
         VmChange change = step.change();
         if (change.kind() == VmChange.Kind.RESTART) {
-            VmRevision next =
-                    VmRevision.of(revision).changing(before.runs(previous), change.differences(), change.freshDisk());
+            VmRevision next = VmRevision.of(revision)
+                    .changing(before.runs(previous), change.differences(), change.freshDisk())
+                    .saving(change.savesDisk() != null);
             return entry.running(change.live() ? next.holding(before.heldMib()) : next);
         }
         if (before != null && vms.isKeptByScale(before)) {

@@ -381,7 +381,10 @@ final class Rollout {
             }
             if (there.revision() != null) {
                 earlier = earlier.running(VmRevision.of(earlier.boots(entry.previous()))
-                        .changing(0, step.change().differences(), false));
+                        .changing(0, step.change().differences(), false)
+                        .saving(!there.awaitsDiskSnapshot()
+                                && !there.hasDisposableDisks()
+                                && SpecChange.hasOtherImages(there.spec(), earlier.spec())));
                 if (step.change().live()) {
                     earlier = earlier.running(earlier.revision().holding(there.heldMib()));
                 }

@@ -10,6 +10,7 @@ import dev.stardust.scheduler.actor.DeploymentPlan.Step;
 import dev.stardust.scheduler.actor.DeploymentSteps.HostRequest;
 import dev.stardust.scheduler.deploy.ReplicaDrain;
 import dev.stardust.scheduler.host.HostWatch;
+import dev.stardust.scheduler.snapshot.ReplacedDisks;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.LongRequests;
@@ -282,7 +283,11 @@ final class RolloutRequests {
          */
         private CompletionStage<VmReply> send(Picture picture, boolean moved) {
             VmEntry entry = picture.vms().get(step.vm());
-            Supplier<CompletionStage<VmReply>> run = () -> ask(step, picture, told -> request(entry, moved, told));
+            Supplier<CompletionStage<VmReply>> run = () -> new ReplacedDisks(catalog, hosts)
+                    .save(picture, step.vm())
+                    .thenCompose(saved -> saved.ok()
+                            ? ask(step, picture, told -> request(entry, moved, told))
+                            : CompletableFuture.completedStage(saved));
             // Dropping a disk live would delete its data, whereas a restart keeps the files.
             boolean dropsDisk = back && step.change().differences().contains("disks");
             if (!step.change().live() || dropsDisk) {

@@ -1,5 +1,6 @@
 package dev.stardust.scheduler.actor;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import java.util.List;
 import java.util.Locale;
 
@@ -9,10 +10,11 @@ import java.util.Locale;
  * @param vm the VM's name
  * @param host the id of its current or planned host
  * @param differences the changed fields, named as in the deployment file
- * @param freshDisk whether the VM loses the data written to its disks
+ * @param freshDisk whether the VM's disks are replaced
  * @param olderImage whether the VM keeps a disk created from a different image than the file now resolves to
  * @param live whether a {@link Kind#RESTART} is applied to the running VM instead
  * @param drift the fields that differ from the file because of {@code update} or {@code device}, or null
+ * @param savesDisk true if the replaced disks are kept as a snapshot, otherwise null
  */
 public record VmChange(
         String vm,
@@ -22,20 +24,15 @@ public record VmChange(
         boolean freshDisk,
         boolean olderImage,
         boolean live,
-        List<String> drift) {
-    /** Creates a change that is not live. */
-    public VmChange(
-            String vm, String host, Kind kind, List<String> differences, boolean freshDisk, boolean olderImage) {
-        this(vm, host, kind, differences, freshDisk, olderImage, false, null);
-    }
-
+        List<String> drift,
+        @JsonInclude(JsonInclude.Include.NON_NULL) Boolean savesDisk) {
     public VmChange {
         differences = List.copyOf(differences);
     }
 
     /** Returns a change that does not affect the VM's disks. */
     static VmChange of(String vm, String host, Kind kind) {
-        return new VmChange(vm, host, kind, List.of(), false, false);
+        return new VmChange(vm, host, kind, List.of(), false, false, false, null, null);
     }
 
     boolean restarts() {

@@ -5,6 +5,7 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.scheduler.actor.DeploymentPlan.Step;
 import dev.stardust.scheduler.deploy.DiskResize;
 import dev.stardust.vm.catalog.ContainerRules;
+import dev.stardust.vm.catalog.DefaultReplication;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -14,6 +15,7 @@ import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.catalog.SpecChange;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.PersistentMemory;
+import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.spec.Shape;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.ArrayList;
@@ -75,7 +77,11 @@ final class VmSteps {
         HostEntry.levelsFor(wanted.spec()).forEach(picture::requireLevel);
         if (before == null) {
             requireNewVolumes(wanted);
-            return new Step(VmChange.of(name, "", VmChange.Kind.NEW), wanted, null, null);
+            return new Step(
+                    VmChange.of(name, "", VmChange.Kind.NEW),
+                    DefaultReplication.withNewDisks(picture, wanted),
+                    null,
+                    null);
         }
         boolean ours =
                 options.back() || (!deployment.isEmpty() && before.deployment().equals(deployment));
@@ -108,13 +114,19 @@ final class VmSteps {
         ContainerRules.requireSameRuntime(before.spec(), wanted.spec());
         requireLocalHostDirectories(wanted, before, place);
         requireValidMemoryChange(before.spec(), wanted.spec());
+        return existing(before, DefaultReplication.keptFrom(before, wanted), place);
+    }
+
+    private Step existing(VmEntry before, VmEntry wanted, Placement place) {
         boolean older = SpecChange.hasOtherImages(before, wanted.spec()) && !isOnSnapshotOfOlderVersion(before);
-        // A VM that was restored from a snapshot keeps its disks, although they differ from its image.
-        boolean renewed = (wanted.ruled().freshDisk() != null
-                        || (options.update() != null && options.update().freshDisks()))
-                && !options.partial()
-                && SpecChange.hasOtherImages(before.asMade().spec(), wanted.spec());
-        Step kept = renewed || options.resetsDisks(wanted) ? null : keepingDisks(before, wanted, place, older);
+        boolean renewed = !options.partial()
+                && (older || SpecChange.hasOtherImages(before.asMade().spec(), wanted.spec()))
+                && followsImage(before, wanted);
+        boolean replaces = renewed || options.resetsDisks(wanted);
+        if (older && !replaces) {
+            requireOlderImageAccepted(wanted);
+        }
+        Step kept = replaces ? null : keepingDisks(before, wanted.onKeptDisksOf(before), place, older);
         if (kept == null
                 || (wanted.ruled().recreate() != null
                         && !options.partial()
@@ -127,6 +139,30 @@ final class VmSteps {
         return kept.change().kind() == VmChange.Kind.SAME && hasLostServer(before)
                 ? changed(before, kept.entry(), place, List.of(DeploymentPlan.RESTART), false, older)
                 : kept;
+    }
+
+    /** Whether a changed image replaces the VM's disks. */
+    private boolean followsImage(VmEntry before, VmEntry wanted) {
+        Rules rules = wanted.ruled();
+        return rules.freshDisk() != null
+                || (options.update() != null && options.update().freshDisks())
+                || (rules.keepsDisk() == null
+                        && (rules.recreate() != null || !before.spec().hasWritableDisk()));
+    }
+
+    /** A change of a secret is no deploy of the file, and users do not choose the image of a file server. */
+    private void requireOlderImageAccepted(VmEntry wanted) {
+        if (wanted.ruled().keepsDisk() == null
+                && !options.partial()
+                && !wanted.spec().extras().fileServer()) {
+            String name = wanted.spec().name();
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "cannot deploy VM " + name
+                            + ": its image has changed, and its disk holds the data that the VM wrote."
+                            + " To run the new image, set 'freshDisk: true' or deploy with '--fresh-disk " + name
+                            + "'; the old disk is kept as a snapshot. To stay on the old disk, set 'freshDisk: false'");
+        }
     }
 
     /** A file server that is created again gets another address, which a running client cannot follow. */
@@ -162,7 +198,7 @@ final class VmSteps {
     }
 
     private Step keepingDisks(VmEntry before, VmEntry wanted, Placement place, boolean older) {
-        VmEntry target = target(before, wanted);
+        VmEntry target = DefaultReplication.keptFrom(before, target(before, wanted));
         boolean restored = before.first() != null;
         Set<String> differences = new TreeSet<>(
                 restored
@@ -388,11 +424,23 @@ final class VmSteps {
     }
 
     private Step same(VmEntry before, VmEntry entry, Placement place, boolean older) {
-        if (before.failsOver() != entry.failsOver()) {
+        // A VM that only stops failing over to protect its local disks may stay in its fenced worker.
+        boolean staysFenced = before.failsOver()
+                && entry.under(entry.ruled().toBuilder().localDisks(null).build())
+                        .failsOver();
+        if (before.failsOver() != entry.failsOver() && !staysFenced) {
             return changed(before, entry, place, List.of(DeploymentPlan.RESTART), false, older);
         }
         VmChange none = new VmChange(
-                entry.spec().name(), place.host(), VmChange.Kind.SAME, List.of(), false, older, false, entry.drift());
+                entry.spec().name(),
+                place.host(),
+                VmChange.Kind.SAME,
+                List.of(),
+                false,
+                older,
+                false,
+                entry.drift(),
+                null);
         return new Step(none, entry, before, place);
     }
 
@@ -435,6 +483,11 @@ final class VmSteps {
                         .filter(field -> differences.contains(field) || entry.hasDrifted(field))
                         .toList();
         boolean live = options.live().contains(name) && !freshDisk && LiveChanges.FIELDS.containsAll(differences);
+        // The caller of a restore has saved the VM's state itself.
+        boolean saves = !options.back() && (freshDisk ? !before.hasDisposableDisks() : before.awaitsDiskSnapshot());
+        VmEntry restarted = freshDisk
+                ? DefaultReplication.withNewDisks(picture, entry)
+                : DefaultReplication.atStart(picture, entry);
         // A failover can apply a live change to an earlier snapshot, so the VM keeps its ancestry.
         return new Step(
                 new VmChange(
@@ -445,8 +498,9 @@ final class VmSteps {
                         freshDisk,
                         older,
                         live,
-                        drift.isEmpty() ? null : drift),
-                live ? entry.succeeding(before) : entry,
+                        drift.isEmpty() ? null : drift,
+                        saves ? true : null),
+                live ? entry.succeeding(before) : restarted,
                 before,
                 place);
     }

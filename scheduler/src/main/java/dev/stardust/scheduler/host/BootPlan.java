@@ -1,9 +1,12 @@
 package dev.stardust.scheduler.host;
 
+import dev.stardust.chunk.ring.AsyncPermits;
 import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.registry.Change;
+import dev.stardust.scheduler.placement.Overcommit;
 import dev.stardust.vm.actor.VmRecord;
 import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.DefaultReplication;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.MountableVolumes;
 import dev.stardust.vm.catalog.Picture;
@@ -17,9 +20,12 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 
-/** Decides whether a VM of a deployment, or one whose secrets have changed, boots a newer spec than its host has, and records that in the cluster state. */
+/** Decides whether a VM of a deployment, or one whose secrets or replication have changed, boots a newer spec than its host has, and records that in the cluster state. */
 final class BootPlan {
     private static final long LEADER_TIMEOUT_S = 10;
+
+    /** One at a time, so that VMs that boot together do not count on the same free memory. */
+    private static final AsyncPermits REPLICATING = new AsyncPermits(1);
 
     private BootPlan() {}
 
@@ -38,17 +44,62 @@ final class BootPlan {
                     if (next == null) {
                         return CompletableFuture.completedStage(Optional.<ResolvedSpec>empty());
                     }
-                    events.addForVm(
-                            vm.name(),
-                            vm.spec().id(),
-                            next.deployment().isEmpty()
-                                    ? "booting with the current secrets"
-                                    : "booting the current revision of deployment " + next.deployment());
+                    events.addForVm(vm.name(), vm.spec().id(), describe(next, vm));
                     // If the write fails, the VM still boots, and shows as out of date until the next deploy.
                     return inTime(catalog.change("updating VM " + vm.name(), now -> record(now, host, vm, next)))
                             .handle((done, failure) -> Optional.of(next.spec().booting()));
                 })
                 .exceptionally(failure -> Optional.empty());
+    }
+
+    private static String describe(VmEntry next, VmRecord vm) {
+        if (gainsReplication(next, vm)) {
+            return "booting with replicated disks, so that it can fail over";
+        }
+        return next.deployment().isEmpty()
+                ? "booting with the current secrets"
+                : "booting the current revision of deployment " + next.deployment();
+    }
+
+    private static boolean gainsReplication(VmEntry entry, VmRecord vm) {
+        return DefaultReplication.isAutomatic(entry.spec())
+                && !vm.spec().extras().replicatesDisks();
+    }
+
+    /** Gives the entry of a VM that is about to boot its {@link DefaultReplication}. Never fails: the VM then boots without it. */
+    static CompletionStage<?> replicateDisks(Catalog catalog, String host, VmRecord vm) {
+        return replicating(catalog.now(), host, vm).then().isEmpty()
+                ? CompletableFuture.completedStage(null)
+                : inTime(REPLICATING.run(() -> catalog.change(
+                                "replicating the disks of VM " + vm.name(), now -> replicating(now, host, vm))))
+                        .exceptionally(failure -> null);
+    }
+
+    /** The VM then needs a worker of its own, for which its host must have the memory. */
+    static Change<Void> replicating(Picture picture, String host, VmRecord vm) {
+        VmEntry entry = picture.vms().get(vm.name());
+        if (!isSettledBoot(picture, host, vm) || entry.awaitsHost() || !DefaultReplication.isDue(picture, entry)) {
+            return new Change<>(List.of(), List.of(), null);
+        }
+        VmEntry next = DefaultReplication.atStart(picture, entry);
+        int moreMib = picture.costMib(next, host) - picture.costMib(entry, host);
+        boolean fits = moreMib <= 0
+                || Overcommit.usedMib(picture, host) + moreMib
+                        <= picture.hosts().get(host).memoryMib();
+        return new Change<>(
+                List.of(picture.unchanged(Kind.VMS, vm.name())),
+                fits ? List.of(Kind.VMS.put(vm.name(), next)) : List.of(),
+                null);
+    }
+
+    /** Whether the VM boots, belongs on this host, and is not being resized. */
+    private static boolean isSettledBoot(Picture picture, String host, VmRecord vm) {
+        return vm.spec().base() == null
+                && picture.find(Kind.RESIZES, vm.name()).isEmpty()
+                && picture.isAt(vm.name(), host, vm.epoch())
+                && picture.find(Kind.VMS, vm.name())
+                        .filter(entry -> entry.spec().isSameVm(vm.spec()))
+                        .isPresent();
     }
 
     private static <T> CompletionStage<T> inTime(CompletionStage<T> request) {
@@ -58,14 +109,10 @@ final class BootPlan {
     /** Returns the entry to boot in place of {@code vm}'s own spec; empty if that spec is current or only a deploy may change it. */
     static Optional<VmEntry> of(Picture picture, String host, VmRecord vm) {
         VmEntry entry = picture.vms().get(vm.name());
-        boolean resumesMemory = vm.spec().base() != null;
-        if (entry == null
-                || resumesMemory
-                || picture.find(Kind.RESIZES, vm.name()).isPresent()
+        if (!isSettledBoot(picture, host, vm)
                 || (entry.deployment().isEmpty()
-                        && SecretReferences.usesOf(entry.spec()).equals(SecretReferences.usesOf(vm.spec())))
-                || !picture.isAt(vm.name(), host, vm.epoch())
-                || !entry.spec().isSameVm(vm.spec())) {
+                        && !gainsReplication(entry, vm)
+                        && SecretReferences.usesOf(entry.spec()).equals(SecretReferences.usesOf(vm.spec())))) {
             return Optional.empty();
         }
         VmEntry next = entry.updated();

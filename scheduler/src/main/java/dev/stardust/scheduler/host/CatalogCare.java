@@ -75,7 +75,8 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
 
     @Override
     public CompletionStage<Optional<ResolvedSpec>> newerSpec(VmRecord vm) {
-        return BootPlan.newerSpec(catalog, events, host, vm);
+        return BootPlan.replicateDisks(catalog, host, vm)
+                .thenCompose(done -> BootPlan.newerSpec(catalog, events, host, vm));
     }
 
     /** A host reads the outcome of a move before it unlocks the volumes, so only a refusal needs the leader's confirmation. */

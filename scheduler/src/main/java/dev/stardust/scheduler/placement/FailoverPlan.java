@@ -121,7 +121,7 @@ public final class FailoverPlan {
         Extras extras = vm.spec().extras();
         return vm.failsOver()
                 && vm.ruled().from() != Rules.Origin.SNAPSHOT
-                && (extras.replicatesDisks() || vm.spec().disks().stream().allMatch(ResolvedSpec.Disk::readOnly))
+                && (extras.replicatesDisks() || !vm.spec().hasWritableDisk())
                 && (extras.persistentMemory() == null || hasReplicatedMemory(vm));
     }
 
@@ -159,14 +159,9 @@ public final class FailoverPlan {
             return waits(vm, from, "its migration must be cancelled first");
         }
         boolean shutDown = picture.find(Kind.SHUTDOWNS, from.host()).isPresent();
-        for (int disk : DiskReplicas.disksOf(entry.spec())) {
-            String name = DiskReplicas.name(entry.spec(), disk);
-            if ((shutDown || DiskReplicas.exists(picture, name))
-                    && !Mirrors.existsWithout(picture, name, from.host())) {
-                return waits(vm, from, "its disks have" + missingCopy(picture, name));
-            }
-        }
-        Optional<String> bound = volumeObstacle(picture, entry).or(() -> VolumeGroup.obstacle(picture, entry));
+        Optional<String> bound = DataCopies.missing(picture, entry, from.host(), shutDown)
+                .or(() -> volumeObstacle(picture, entry))
+                .or(() -> VolumeGroup.obstacle(picture, entry));
         if (bound.isPresent()) {
             return waits(vm, from, bound.get());
         }
@@ -218,14 +213,11 @@ public final class FailoverPlan {
         for (VolumeMount volume : entry.spec().extras().volumes()) {
             String host = Mirrors.owner(picture, volume.name()).orElse("");
             if (volume.replicated() != null && !Mirrors.existsWithout(picture, volume.name(), host)) {
-                return Optional.of("its volume " + volume.name() + " has" + missingCopy(picture, volume.name()));
+                return Optional.of(
+                        "its volume " + volume.name() + " has" + DataCopies.describeMissing(picture, volume.name()));
             }
         }
         return Optional.empty();
-    }
-
-    private static String missingCopy(Picture picture, String name) {
-        return DiskReplicas.exists(picture, name) ? " no copy in sync on another living host" : " no replica yet";
     }
 
     /**

@@ -14,15 +14,15 @@ final class FailoverSource {
 
     /** Returns a phrase that follows "from", for the entry that the new host starts. */
     static String of(Picture picture, VmEntry entry) {
-        return disks(picture, entry)
-                + (entry.spec().extras().volumes().isEmpty() ? "" : " and the replicas of its volumes");
+        boolean volumes = !entry.spec().extras().volumes().isEmpty();
+        if (DiskReplicas.exist(picture, entry)) {
+            return "the replicas of its disks" + (volumes ? " and volumes" : "");
+        }
+        return disks(picture, entry) + (volumes ? " and the replicas of its volumes" : "");
     }
 
     private static String disks(Picture picture, VmEntry entry) {
         ResolvedSpec spec = entry.spec();
-        if (DiskReplicas.exist(picture, entry)) {
-            return "the replicas of its disks";
-        }
         if (spec.base() != null) {
             return "the memory and disks saved as " + spec.base();
         }

@@ -90,7 +90,7 @@ public final class Overcommit {
     }
 
     /** Returns the memory that is booked on a host, apart from VMs that are on their way to it. */
-    static int usedMib(Picture picture, String host) {
+    public static int usedMib(Picture picture, String host) {
         int reserveMib = appliesTo(picture, host)
                 ? (int) ((long) picture.hosts().get(host).memoryMib() * RESERVE_PERCENT / 100)
                 : 0;

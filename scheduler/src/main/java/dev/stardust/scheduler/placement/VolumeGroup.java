@@ -93,10 +93,7 @@ public final class VolumeGroup {
         if (picture.goingTo(name).isPresent()) {
             return Optional.of("its move must be cancelled first");
         }
-        boolean disposable = vm.ruled().pruneReplicas() != null || vm.ruled().recreate() != null;
-        if (!disposable
-                && !spec.extras().replicatesDisks()
-                && !spec.disks().stream().allMatch(ResolvedSpec.Disk::readOnly)) {
+        if (!vm.hasDisposableDisks() && !spec.extras().replicatesDisks()) {
             return Optional.of("it would lose its disk. If that is disposable, give the VM 'recreate: true'");
         }
         return Stream.concat(

@@ -286,13 +286,26 @@ public final class SnapshotDesk {
      */
     public CompletionStage<Optional<Map.Entry<String, SnapshotEntry>>> keepLeftBehind(
             Picture asked, String host, String vm) {
+        return keepDisks(asked, host, vm, new Keeping(false, true, 0), "left behind on " + asked.hostName(host));
+    }
+
+    /** Snapshots the disks of a stopped VM, without its volumes, before a deploy replaces them. */
+    CompletionStage<Void> keepReplaced(Picture asked, String vm) {
+        return catalog.holding(() -> keepDisks(
+                        asked, asked.placed(vm).host(), vm, Keeping.ownDisks(), "before a deploy replaced its disks"))
+                .thenAccept(snapshot -> {});
+    }
+
+    /** Saves disks that the VM will not use again, so the snapshot does not become its latest. */
+    private CompletionStage<Optional<Map.Entry<String, SnapshotEntry>>> keepDisks(
+            Picture asked, String host, String vm, Keeping how, String message) {
         return this.<BaseSaver.Saved>ask(
                         asked,
                         host,
                         Subject.ofVm(vm),
-                        "saving the leftover disks of VM " + vm,
-                        told -> new HostActor.SaveBase(vm, vm, "", new Keeping(false, true, 0), told))
-                .thenCompose(saved -> register("recording the leftover disks of VM " + vm, picture -> {
+                        "saving the old disks of VM " + vm,
+                        told -> new HostActor.SaveBase(vm, vm, "", how, told))
+                .thenCompose(saved -> register("recording the old disks of VM " + vm, picture -> {
                     if (!saved.error().isEmpty()) {
                         throw new ClusterException(ErrorCode.REFUSED, saved.error());
                     }
@@ -304,7 +317,7 @@ public final class SnapshotDesk {
                     SnapshotEntry entry = SnapshotEntry.builder()
                             .spec(saved.spec())
                             .made(Instant.now().truncatedTo(ChronoUnit.MILLIS).toString())
-                            .message("left behind on " + picture.hostName(host))
+                            .message(message)
                             .ownBytes(saved.storedBytes())
                             .build()
                             .marked(SnapshotEntry.AUTOMATIC, true);

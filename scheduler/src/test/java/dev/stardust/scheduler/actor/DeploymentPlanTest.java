@@ -30,6 +30,7 @@ import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.spec.Update;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.ArrayList;
@@ -356,28 +357,55 @@ final class DeploymentPlanTest {
     }
 
     @Test
-    void unchangedFileKeepsVmEvenIfItsImageChanged() {
+    void aChangedImageIsRefusedUntilTheUserChooses() {
         VmEntry before = new VmEntry(withDisk("x", "aa").spec(), "d", "", "words", null);
-        RegistryState state =
-                deployed(RegistryState.EMPTY, plan(picture(RegistryState.EMPTY, "a"), "d", List.of(before)));
+        RegistryState state = deployed(currentHost(), plan(Picture.of(currentHost()), "d", List.of(before)));
         VmEntry sameWords = new VmEntry(withDisk("x", "bb").spec(), "d", "", "words", null);
-        assertEquals(List.of(VmChange.Kind.SAME), kinds(plan(picture(state, "a"), "d", List.of(sameWords))));
-
         VmEntry otherWords = new VmEntry(withDisk("x", "bb").spec(), "d", "", "others", null);
-        DeploymentPlan kept = plan(picture(state, "a"), "d", List.of(otherWords));
-        assertEquals(List.of(VmChange.Kind.SAME), kinds(kept), "nothing but the image is new, and it keeps its disk");
+        for (VmEntry wanted : List.of(sameWords, otherWords)) {
+            String why = assertThrows(ClusterException.class, () -> plan(Picture.of(state), "d", List.of(wanted)))
+                    .getMessage();
+            assertTrue(why.contains("'freshDisk: true'"), why);
+        }
+        DeploymentPlan kept = plan(
+                Picture.of(state),
+                "d",
+                List.of(otherWords.under(Rules.builder().keepsDisk(true).build())));
+        assertEquals(List.of(VmChange.Kind.SAME), kinds(kept));
         assertTrue(kept.changes().get(0).olderImage());
 
         DeploymentPlan fresh =
-                DeploymentPlan.of(picture(state, "a"), "d", List.of(sameWords), new DeployOptions(false, Set.of("x")));
+                DeploymentPlan.of(Picture.of(state), "d", List.of(sameWords), new DeployOptions(false, Set.of("x")));
         assertEquals(List.of(VmChange.Kind.RESTART), kinds(fresh));
         assertTrue(fresh.changes().get(0).freshDisk());
+        assertEquals(true, fresh.changes().get(0).savesDisk());
         assertEquals("bb", fresh.steps().get(0).entry().spec().disks().get(0).manifest());
         ClusterException unknown = assertThrows(
                 ClusterException.class,
                 () -> DeploymentPlan.of(
-                        picture(state, "a"), "d", List.of(sameWords), new DeployOptions(false, Set.of("w"))));
+                        Picture.of(state), "d", List.of(sameWords), new DeployOptions(false, Set.of("w"))));
         assertEquals(ErrorCode.USAGE, unknown.code());
+    }
+
+    @Test
+    void aDiskBecomesDisposableOnlyAfterItsFirstReplacement() {
+        Rules recreates = Rules.builder().recreate(true).build();
+        RegistryState state =
+                deployed(currentHost(), plan(Picture.of(currentHost()), "d", List.of(withDisk("x", "aa"))));
+        DeploymentPlan same =
+                plan(Picture.of(state), "d", List.of(withDisk("x", "aa").under(recreates)));
+        assertEquals(List.of(VmChange.Kind.SAME), kinds(same));
+        assertFalse(same.steps().get(0).entry().hasDisposableDisks());
+
+        List<VmEntry> changed = List.of(withDisk("x", "bb").under(recreates));
+        assertEquals(
+                true, plan(Picture.of(state), "d", changed).changes().get(0).savesDisk());
+        RegistryState disposable = deployed(
+                currentHost(),
+                plan(Picture.of(currentHost()), "d", List.of(withDisk("x", "aa").under(recreates))));
+        VmChange later = plan(Picture.of(disposable), "d", changed).changes().get(0);
+        assertTrue(later.freshDisk());
+        assertNull(later.savesDisk());
     }
 
     @Test

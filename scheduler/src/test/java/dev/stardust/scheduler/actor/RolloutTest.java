@@ -456,7 +456,7 @@ final class RolloutTest {
         complete(begin(text));
         ResolvedSpec saved = vm("v-1").spec().withSystem(List.of(new Disk("content", false, null)), null, null);
         write(Kind.VMS.put("v-1", vm("v-1").with(saved)));
-        assertEquals(List.of("same[] older image"), changes(text));
+        assertThrows(ClusterException.class, () -> changes(text));
         write(Kind.SNAPSHOTS.put("s", new SnapshotEntry(saved, "", null, null, 0, 0)));
         resizes = List.of(new DiskResize("content", 10, "image", 20, "larger"));
         assertEquals(List.of("restart[diskSize]"), changes(text));

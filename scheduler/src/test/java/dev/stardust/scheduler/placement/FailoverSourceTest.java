@@ -23,7 +23,6 @@ import dev.stardust.vm.spec.Rules;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 final class FailoverSourceTest {
@@ -33,8 +32,10 @@ final class FailoverSourceTest {
 
     private static VmEntry vm(ResolvedSpec spec) {
         return new VmEntry(spec, "", "", null, null)
-                .under(new Rules(
-                        Rules.Restart.ALWAYS, 0, Rules.Origin.IMAGE, false, 0, Map.of(), Map.of(), null, false));
+                .under(Rules.builder()
+                        .restart(Rules.Restart.ALWAYS)
+                        .fromImage(true)
+                        .build());
     }
 
     private static SnapshotEntry snapshot(String memory) {

@@ -26,7 +26,6 @@ import dev.stardust.vm.spec.Rules;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
@@ -56,7 +55,7 @@ final class ShutdownFailoverTest {
                 Kind.ALIVE.put("target", "boot"),
                 Kind.REPLICAS.put(DiskReplicas.name(REPLICATED, 0), ReplicaEntry.of("source", MANIFEST))));
         Rules always =
-                new Rules(Rules.Restart.ALWAYS, 0, Rules.Origin.IMAGE, false, 0, Map.of(), Map.of(), null, false);
+                Rules.builder().restart(Rules.Restart.ALWAYS).fromImage(true).build();
         for (ResolvedSpec vm : List.of(REPLICATED, spec("local", false, null), spec("read-only", true, null))) {
             ops.add(Kind.VMS.put(vm.name(), new VmEntry(vm, "", "", null, null).under(always)));
             ops.add(Kind.PLACEMENTS.put(vm.name(), PLACE));

@@ -573,6 +573,11 @@ public record ResolvedSpec(
                 .toList();
     }
 
+    /** Whether the VM can write to one of its own disks. */
+    public boolean hasWritableDisk() {
+        return !disks.stream().allMatch(Disk::readOnly);
+    }
+
     /** Returns a builder with the defaults. */
     public static ResolvedSpecBuilder builder() {
         return new ResolvedSpecBuilder();

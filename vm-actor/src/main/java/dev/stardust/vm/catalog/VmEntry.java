@@ -4,6 +4,7 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.LegacyReplicaGroups;
+import dev.stardust.vm.spec.PersistentMemory;
 import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.spec.SnapshotPolicy;
 import dev.stardust.vm.spec.VmSpec;
@@ -15,6 +16,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.ToIntFunction;
+import java.util.function.UnaryOperator;
 
 /**
  * The desired state of a VM, under the cluster state key {@code vms/NAME}.
@@ -207,6 +209,27 @@ public record VmEntry(
         return revision != null && revision.pending() != null;
     }
 
+    /** Whether a deploy is about to replace disks that must become a snapshot first. */
+    public boolean awaitsDiskSnapshot() {
+        return awaitsHost() && revision.savesDisks() != null;
+    }
+
+    /** Returns this entry once the disks that a deploy replaces have become a snapshot. */
+    public VmEntry withSavedDisks() {
+        return awaitsDiskSnapshot() ? running(revision.saving(false)) : this;
+    }
+
+    /** Whether a deploy may replace the VM's disks without keeping them. */
+    public boolean hasDisposableDisks() {
+        return !awaitsDiskSnapshot() && (ruled().recreate() != null || !spec.hasWritableDisk());
+    }
+
+    /** Returns this entry for a VM that keeps the disks of {@code before}, which do not become disposable. */
+    public VmEntry onKeptDisksOf(VmEntry before) {
+        Rules lasting = ruled().toBuilder().recreate(null).build();
+        return before.hasDisposableDisks() ? this : under(lasting.equals(Rules.NONE) ? null : lasting);
+    }
+
     /** Returns the most memory that the guest may have now, which includes what a deploy is about to remove. */
     public int heldMib() {
         return Math.max(spec.memoryMib(), revision == null || revision.heldMib() == null ? 0 : revision.heldMib());
@@ -275,6 +298,16 @@ public record VmEntry(
 
     private static List<String> manifests(ResolvedSpec vm) {
         return vm.disks().stream().map(ResolvedSpec.Disk::manifest).toList();
+    }
+
+    /** Returns this entry with another {@link Extras#durability}, which a reset keeps too. */
+    VmEntry withDurability(String durability) {
+        UnaryOperator<ResolvedSpec> changed = vm ->
+                vm.withExtras(vm.extras().toBuilder().durability(durability).build());
+        return toBuilder()
+                .spec(changed.apply(spec))
+                .first(first == null ? null : changed.apply(first))
+                .build();
     }
 
     /** Returns the entry as it was before any restore. */
@@ -360,7 +393,7 @@ public record VmEntry(
     /** Returns why the VM cannot fail over, or empty if it can. */
     public Optional<String> boundBy() {
         Rules asked = ruled();
-        if (asked.restart() == Rules.Restart.NEVER && asked.schedule() == null) {
+        if (!asked.runsAgain()) {
             return Optional.of("its restart policy is 'never'");
         }
         if (asked.from() == Rules.Origin.HOST) {
@@ -371,6 +404,17 @@ public record VmEntry(
         }
         if (host != null && !host.isEmpty()) {
             return Optional.of("it was started with --host");
+        }
+        if (!asked.acceptsLoss()) {
+            if (asked.localDisks() != null
+                    && spec.hasWritableDisk()
+                    && !spec.extras().replicatesDisks()) {
+                return Optional.of("its disks have 'durability: local'");
+            }
+            PersistentMemory memory = spec.extras().persistentMemory();
+            if (memory != null && !memory.replicated()) {
+                return Optional.of("its persistent memory is not replicated");
+            }
         }
         return spec.extras().volumes().stream()
                 .filter(volume ->

@@ -26,7 +26,8 @@ import java.util.stream.Stream;
  * @param shape its hotplug limits and topology
  * @param hardware its running or saved machine; null before it boots, and if it does not support hotplug
  * @param dedup whether the writes to its disks are deduplicated; null for the default, which depends on its isolation
- * @param durability {@code replicated} if the flushed writes to its own disks are also stored on other hosts; otherwise null
+ * @param durability {@code replicated}, or {@code auto} if the cluster chose that, if the flushed writes to its own disks are also
+ *     stored on other hosts; otherwise null
  * @param imageVolumes the durability of the volumes for the image's {@code VOLUME} paths; null if those get no volumes, and once the VM is resolved
  * @param shares the volumes that it uses together with other VMs
  * @param fileServer whether it exports its volume to other VMs

@@ -27,8 +27,12 @@ import java.util.regex.Pattern;
  * @param freshDisk true if a deploy resets the VM's disks when their image has changed, otherwise null
  * @param pruneReplicas true if a deploy stops the VMs that the entry's count no longer includes, otherwise null
  * @param minCopies 1 if the VM's replicated disks and volumes may continue on a single copy, otherwise null
- * @param recreate true if a deploy resets the VM's disks whenever it restarts the VM for a change, otherwise null
+ * @param recreate true if a deploy resets the VM's disks whenever it restarts the VM for a change, otherwise null. An existing VM
+ *     gets it only with new disks, so in a VM's entry it also means that the disks are disposable
  * @param schedule when the VM runs as a job, or null
+ * @param fromImage true for a written {@code restartFrom: image}, which lets a failover discard the VM's writes; otherwise null
+ * @param localDisks true for a written {@code durability: local}, otherwise null
+ * @param keepsDisk true for a written {@code freshDisk: false}, which lets the VM keep a disk of another image; otherwise null
  */
 public record Rules(
         Restart restart,
@@ -47,7 +51,10 @@ public record Rules(
         @JsonInclude(JsonInclude.Include.NON_NULL) Boolean pruneReplicas,
         @JsonInclude(JsonInclude.Include.NON_NULL) Integer minCopies,
         @JsonInclude(JsonInclude.Include.NON_NULL) Boolean recreate,
-        @JsonInclude(JsonInclude.Include.NON_NULL) JobSchedule schedule) {
+        @JsonInclude(JsonInclude.Include.NON_NULL) JobSchedule schedule,
+        @JsonInclude(JsonInclude.Include.NON_NULL) Boolean fromImage,
+        @JsonInclude(JsonInclude.Include.NON_NULL) Boolean localDisks,
+        @JsonInclude(JsonInclude.Include.NON_NULL) Boolean keepsDisk) {
     /** The defaults: no restarts and no constraints. */
     public static final Rules NONE = builder().build();
 
@@ -77,6 +84,7 @@ public record Rules(
 
     /** What a VM restarts from on another host after its own host fails. */
     public enum Origin {
+        /** Its replicated disks. Without those, its image, but only with {@link Rules#fromImage}. */
         IMAGE,
         SNAPSHOT,
         /** No failover: the VM waits for its host to return. */
@@ -101,12 +109,22 @@ public record Rules(
             boolean apart) {
         this(
                 restart, tries, from, stays, priority, require, prefer, with, apart, null, null, null, null, null, null,
-                null, null);
+                null, null, null, null, null);
     }
 
     /** Whether the VM has that role in its deployment. Internal: not part of the supported API. */
     public boolean has(Startup.Role role) {
         return startup != null && startup.role() == role;
+    }
+
+    /** Whether the VM is started again at all, after it has exited or its host has died. */
+    public boolean runsAgain() {
+        return restart != Restart.NEVER || schedule != null;
+    }
+
+    /** Whether the user has chosen a {@code restartFrom} with which a failover may lose writes. */
+    public boolean acceptsLoss() {
+        return from == Origin.SNAPSHOT || fromImage != null;
     }
 
     /** Returns the garbage collection policy, or the default if none is set. */
@@ -115,13 +133,13 @@ public record Rules(
     }
 
     /** Reads a VM's rules. Errors are recorded in the reader. */
-    static Rules read(FieldReader vm, boolean recreates) {
+    static Rules read(FieldReader vm, boolean recreates, boolean replicatesDisks) {
         List<String> restart =
                 List.of(vm.text("restart", "never", RESTART, "never, always, unless-stopped or on-failure[:N]")
                         .split(":", -1));
         Restart when = restart.get(0).equals("no") ? Restart.NEVER : Restart.valueOf(constant(restart.get(0)));
         Origin from = Origin.valueOf(constant(vm.text("restartFrom", "image", FROM, "image, snapshot or host")));
-        if (vm.has("restartFrom") && when == Restart.NEVER) {
+        if (vm.has("restartFrom") && when == Restart.NEVER && !vm.has("schedule")) {
             vm.error("restartFrom", "needs a restart policy: add one, such as 'restart: always'");
         }
         if (from == Origin.SNAPSHOT && !vm.has("snapshots")) {
@@ -131,6 +149,7 @@ public record Rules(
         }
         boolean stays = !vm.flag("rebalance", true);
         int priority = vm.wholeNumber("priority", 0, 0, HIGHEST_PRIORITY);
+        boolean freshDisk = vm.flag("freshDisk", false);
         OptionalInt idleTimeoutS =
                 GcPolicy.seconds(vm, "idleTimeout", 1, GcPolicy.MAX_IDLE_S, "a duration from 1s to 24h");
         Node node = vm.map("placement");
@@ -148,11 +167,14 @@ public record Rules(
                 .apart(place.flag("apart", false))
                 .gc(GcPolicy.read(vm))
                 .idleTimeoutS(idleTimeoutS.isPresent() ? idleTimeoutS.getAsInt() : null)
-                .freshDisk(vm.flag("freshDisk", false) ? true : null)
+                .freshDisk(freshDisk ? true : null)
                 .pruneReplicas(vm.flag("pruneReplicas", false) ? true : null)
                 .minCopies(vm.wholeNumber("minCopies", 2, 1, 2) == 1 ? 1 : null)
                 .recreate(vm.flag("recreate", recreates) ? true : null)
                 .schedule(JobSchedule.read(vm))
+                .fromImage((vm.has("restartFrom") && from == Origin.IMAGE) ? true : null)
+                .localDisks((vm.has("durability") && !replicatesDisks) ? true : null)
+                .keepsDisk((vm.has("freshDisk") && !freshDisk) ? true : null)
                 .build();
         place.finish();
         return rules;
@@ -185,6 +207,9 @@ public record Rules(
                 .pruneReplicas(own.pruneReplicas)
                 .recreate(own.recreate)
                 .schedule(own.schedule)
+                .fromImage(own.fromImage)
+                .localDisks(source.apply("durability").localDisks)
+                .keepsDisk(own.keepsDisk)
                 .minCopies(source.apply("minCopies").minCopies)
                 .build();
     }
@@ -222,7 +247,10 @@ public record Rules(
                 .pruneReplicas(pruneReplicas)
                 .minCopies(minCopies)
                 .recreate(recreate)
-                .schedule(schedule);
+                .schedule(schedule)
+                .fromImage(fromImage)
+                .localDisks(localDisks)
+                .keepsDisk(keepsDisk);
     }
 
     /** Creates and copies this record. Internal: not part of the supported API. */
@@ -244,6 +272,9 @@ public record Rules(
         private Integer minCopies;
         private Boolean recreate;
         private JobSchedule schedule;
+        private Boolean fromImage;
+        private Boolean localDisks;
+        private Boolean keepsDisk;
 
         private Builder() {}
 
@@ -332,6 +363,21 @@ public record Rules(
             return this;
         }
 
+        public Builder fromImage(Boolean value) {
+            fromImage = value;
+            return this;
+        }
+
+        public Builder localDisks(Boolean value) {
+            localDisks = value;
+            return this;
+        }
+
+        public Builder keepsDisk(Boolean value) {
+            keepsDisk = value;
+            return this;
+        }
+
         public Rules build() {
             return new Rules(
                     restart,
@@ -350,7 +396,10 @@ public record Rules(
                     pruneReplicas,
                     minCopies,
                     recreate,
-                    schedule);
+                    schedule,
+                    fromImage,
+                    localDisks,
+                    keepsDisk);
         }
     }
 }

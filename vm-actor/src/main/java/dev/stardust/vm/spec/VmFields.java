@@ -82,7 +82,10 @@ final class VmFields {
                     "volumes",
                     "a VM with a shared volume cannot have only NAT or a bridge: add 'network: NAME' to the file");
         }
-        Rules rules = placed(Rules.read(in, file.recreate), file.prefix, in.has("count") ? networks : List.of());
+        Rules rules = placed(
+                Rules.read(in, file.recreate, extras.replicatesDisks()),
+                file.prefix,
+                in.has("count") ? networks : List.of());
         boolean strict =
                 in.text("isolation", "shared", ISOLATION, "shared or strict").equals("strict");
         var labels = in.texts(
@@ -110,9 +113,7 @@ final class VmFields {
                     "restartFrom",
                     "a VM with 'durability: replicated' restarts from its replicas, which are newer than any snapshot: remove 'restartFrom'");
         }
-        if (extras.replicatesDisks()
-                && base == null
-                && (rules.restart() == Rules.Restart.NEVER || rules.from() == Rules.Origin.HOST)) {
+        if (extras.replicatesDisks() && base == null && (!rules.runsAgain() || rules.from() == Rules.Origin.HOST)) {
             in.error(
                     "durability",
                     "only a failover reads the replicas, and this VM would never fail over: set a restart policy such as 'always', without 'restartFrom: host'");

@@ -9,7 +9,7 @@ import dev.stardust.vm.spec.VmSpec;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-/** Holds the stored form of the values that feature level 22 has added. */
+/** Holds the stored form of the values that feature levels 22 and 25 have added. */
 final class ServiceFormatTest {
     @Test
     void settingsHaveTheirGoldenText() {
@@ -70,6 +70,24 @@ final class ServiceFormatTest {
                 "sizeBytes":4096,"sha256":"2222222222222222222222222222222222222222222222222222222222222222"}}}""",
                 new RevisionImages(
                         Map.of("a", new ImageEntry("1".repeat(64), 4096, "2".repeat(64), null, null, null, null))));
+    }
+
+    @Test
+    void choicesAboutDisksHaveTheirGoldenText() {
+        VmSpec vm = DeploymentSpec.parse(
+                        "a.yaml",
+                        "name: a\nvms: [{name: a, image: a, restart: always, restartFrom: image, durability: local, freshDisk: false}]")
+                .vms()
+                .get(0);
+        assertGolden(
+                """
+                {"restart":"ALWAYS","tries":0,"from":"IMAGE","stays":false,"priority":0,"require":{},"prefer":{},\
+                "apart":false,"fromImage":true,"localDisks":true,"keepsDisk":true}""",
+                vm.rules());
+        assertEquals(
+                true,
+                Json.read("{\"number\":2,\"savesDisks\":true}", VmRevision.class)
+                        .savesDisks());
     }
 
     private static void assertGolden(String text, Object value) {

@@ -7,6 +7,7 @@ import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.access.TokenCommand;
 import dev.stardust.ops.cli.image.ImageLoadCommand;
 import dev.stardust.ops.cli.image.ImagePull;
+import dev.stardust.ops.cli.support.NodeSupport;
 import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.cli.support.SecretUpload;
 import dev.stardust.ops.cli.vm.HostDirectoryPlacement;
@@ -55,7 +56,8 @@ final class ComposeSetup implements Preparation.Cluster, Preparation.Workstation
 
     /** Returns whether the cluster has all images, which only a check may lack. */
     boolean run(Preparation.Mode mode) {
-        SecretCommand.requireSupport(client, "Compose files");
+        // A node of 0.4 would discard the root of an existing service without a snapshot.
+        NodeSupport.requireField(client, "savesDisk", "Compose files");
         try {
             Preparation.Result result = new Preparation(compose, mode, this, this).run();
             result.notes().forEach(err::println);

@@ -189,12 +189,6 @@ public final class DeployCommand implements Callable<Integer> {
         plan.changes().stream()
                 .filter(change -> only.isEmpty() || !change.change().equals("gone"))
                 .forEach(change -> announce(err, change));
-        if (source.compose() != null
-                && plan.changes().stream()
-                        .anyMatch(change -> change.change().equals("restart") && !change.freshDisk())) {
-            err.println(
-                    "unlike Docker, a restarted service keeps the files on its root disk. To discard them, add --force-recreate, or set 'x-stardust: {recreate: true}' in the file");
-        }
         err.flush();
         saveFirst(client, plan.deployment(), err);
         bound.fill(plan);
@@ -253,7 +247,7 @@ public final class DeployCommand implements Callable<Integer> {
                     .forEach(field -> differences.add(field + " (drift; kept)"));
         }
         if (change.freshDisk()) {
-            differences.add("fresh disk");
+            differences.add(change.savesDisk() == null ? "fresh disk" : "fresh disk (the old one becomes a snapshot)");
         }
         if (change.olderImage()) {
             differences.add("older image");
@@ -278,7 +272,7 @@ public final class DeployCommand implements Callable<Integer> {
         String vm = change.vm();
         if (change.olderImage()) {
             err.println("the image of " + vm + " has changed, but " + vm + " keeps its current disk: '--fresh-disk "
-                    + vm + "' switches to the new image and discards the data that the VM wrote");
+                    + vm + "' switches to the new image, and keeps the old disk as a snapshot");
         }
         switch (change.change()) {
             case "live" ->
@@ -289,9 +283,7 @@ public final class DeployCommand implements Callable<Integer> {
                         + (change.differences().isEmpty()
                                 ? ""
                                 : " (changed: " + String.join(", ", change.differences()) + ")")
-                        + (change.freshDisk()
-                                ? " with a fresh disk; the data on its old disk is lost"
-                                : "; it keeps its disk"));
+                        + describeDisk(change));
             case "gone" ->
                 err.println(
                         vm + " is no longer in the file and is left unchanged: stop it with --prune, or remove it with"
@@ -301,6 +293,16 @@ public final class DeployCommand implements Callable<Integer> {
                         "stopping " + vm + ", which is no longer in the file: remove it with 'stardust rm " + vm + "'");
             default -> {}
         }
+    }
+
+    private static String describeDisk(Change change) {
+        if (!change.freshDisk()) {
+            return "; it keeps its disk";
+        }
+        return " with a fresh disk; "
+                + (change.savesDisk() == null
+                        ? "the data on its old disk is lost"
+                        : "its old disk is kept as a snapshot: see 'stardust snapshot ls " + change.vm() + "'");
     }
 
     /** Posts a deployment file and returns the response; see {@link ApiClient#tree}. */

@@ -17,8 +17,9 @@ final class FileOptions {
             names = "--fresh-disk",
             paramLabel = "VM",
             split = ",",
-            description = "Recreate this VM's disks from their images. All data that the VM wrote to them is lost."
-                    + " Repeatable.")
+            description =
+                    "Recreate this VM's disks from their images. The old disks become a snapshot, unless the VM has 'recreate: true', as Compose services do."
+                            + " Repeatable.")
     private List<String> freshDisks = List.of();
 
     @Option(

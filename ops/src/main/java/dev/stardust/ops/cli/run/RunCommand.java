@@ -124,7 +124,7 @@ public final class RunCommand implements Callable<Integer> {
             names = "--durability",
             paramLabel = "local|replicated",
             description =
-                    "With replicated, also store the flushed writes to the VM's own disks on other hosts, so that a failover keeps them (default: local). Needs --restart. Must come before IMAGE.")
+                    "Store the flushed writes to the VM's own disks on other hosts too (replicated), or only on its host, for which the VM then waits (local). Default: replicated if the VM can fail over and the cluster has three or more hosts. Must come before IMAGE.")
     private String durability;
 
     @Option(
@@ -233,10 +233,17 @@ public final class RunCommand implements Callable<Integer> {
     @Option(
             names = "--restart",
             paramLabel = "POLICY",
-            description = "Set the restart policy: never, on-failure[:N], unless-stopped or always (default: never)."
-                    + " Without --host, the VM is also restarted on another host if its host dies, from its"
-                    + " images or the saved disks that it started from.")
+            description =
+                    "Set the restart policy: never, on-failure[:N], unless-stopped or always (default: never)."
+                            + " Without --host, the VM is also restarted on another host if its host dies, with the data that it has flushed.")
     private String restart;
+
+    @Option(
+            names = "--restart-from",
+            paramLabel = "image|host",
+            description =
+                    "Choose what happens if the VM's host dies: image restarts it elsewhere without its writes, host waits for that host (default: restart it elsewhere from replicated disks). Needs --restart. Must come before IMAGE.")
+    private String restartFrom;
 
     @Option(
             names = "--idle-timeout",
@@ -499,6 +506,7 @@ public final class RunCommand implements Callable<Integer> {
         put(vm, "runtime", runtime);
         put(vm, "host", host);
         put(vm, "restart", restart);
+        put(vm, "restartFrom", restartFrom);
         put(vm, "idleTimeout", idleTimeout);
         vm.putAll(network.fields(image));
         if (!images.isEmpty()) {

@@ -43,6 +43,11 @@ class ClusterChecksTest {
     }
 
     private static List<String> cluster(boolean tls, String leader, int alive, long single, Nodes.Copying... copying) {
+        return cluster(tls, leader, alive, single, List.of(), copying);
+    }
+
+    private static List<String> cluster(
+            boolean tls, String leader, int alive, long single, List<String> withoutCopies, Nodes.Copying... copying) {
         return problems(ClusterChecks.ofCluster(new Nodes.Cluster(
                 "id",
                 leader,
@@ -57,7 +62,17 @@ class ClusterChecksTest {
                 2,
                 List.of(copying),
                 tls,
-                new Nodes.SingleCopies(single, List.of()))));
+                new Nodes.SingleCopies(single, List.of()),
+                List.of(),
+                null,
+                null,
+                null,
+                withoutCopies)));
+    }
+
+    @Test
+    void listsVmsThatNeedARestartToFailOver() {
+        assertEquals(List.of("failover: stardust restart db web"), cluster(true, "node-1", 3, 0, List.of("db", "web")));
     }
 
     @Test

@@ -1,4 +1,4 @@
-package dev.stardust.scheduler.deploy;
+package dev.stardust.scheduler.job;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;

@@ -1,9 +1,11 @@
-package dev.stardust.scheduler.deploy;
+package dev.stardust.scheduler.job;
 
 import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.registry.Change;
+import dev.stardust.scheduler.deploy.StartGate;
+import dev.stardust.scheduler.snapshot.ReplacedDisks;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.VmReply;
@@ -102,9 +104,16 @@ public final class ScheduledJobs {
                         + (view.isEmpty() ? "its host does not report it" : "the previous run has not finished"));
             }
             boolean fresh = entry.awaitsHost() && entry.revision().resetsDisks() != null;
-            return hosts.tell(
-                            place.host(), vm, START_TIMEOUT, told -> new HostActor.RunAs(vm, entry.spec(), fresh, told))
-                    .thenCompose(reply -> confirmed(entry, reply))
+            return new ReplacedDisks(catalog, hosts)
+                    .save(picture, vm)
+                    .thenCompose(saved -> saved.ok()
+                            ? hosts.tell(
+                                    place.host(),
+                                    vm,
+                                    START_TIMEOUT,
+                                    told -> new HostActor.RunAs(vm, entry.spec(), fresh, told))
+                            : CompletableFuture.completedStage(saved))
+                    .thenCompose(reply -> confirmed(entry.withSavedDisks(), reply))
                     .thenApply(
                             reply -> reply.ok() ? "scheduled run started" : "scheduled run failed: " + reply.message());
         });

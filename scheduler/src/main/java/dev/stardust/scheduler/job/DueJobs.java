@@ -1,4 +1,4 @@
-package dev.stardust.scheduler.deploy;
+package dev.stardust.scheduler.job;
 
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.vm.catalog.Kind;
