@@ -207,7 +207,7 @@ final class TargetDriver {
 
     /**
      * Records the start before it resumes the guest, because the source must not take back a guest that may have run
-     * here. The record is not synced: see docs/internals/decisions.md.
+     * here. See docs/internals/decisions.md.
      */
     CompletionStage<WorkerResult> resumeTarget(WorkerCommand.ResumeTarget command) {
         Attempt attempt = command.attempt();

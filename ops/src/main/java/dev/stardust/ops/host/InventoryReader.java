@@ -15,7 +15,6 @@ import dev.stardust.vm.catalog.OfflineMove;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.worker.MachineInfo;
 import dev.stardust.vm.worker.RemoteMachine;
 import dev.stardust.vm.worker.Workers;
@@ -57,15 +56,10 @@ public final class InventoryReader {
                 .thenCompose(cancelled -> catalog.current())
                 .thenCompose(picture -> picture.find(Kind.RECLAIMS, hostId).isEmpty()
                         ? CompletableFuture.completedStage(picture)
-                        : host.records()
-                                .thenCompose(records -> moved.volumeIds()
-                                        .thenCompose(volumes -> catalog.change(
-                                                "reclaiming VMs",
-                                                now -> Inventory.reclaim(hostId, records, volumes, now))))
-                                .thenCompose(done -> catalog.current()));
+                        : FoundVms.read(host, hostId, picture)
+                                .thenCompose(found -> reclaim(hostId, catalog, moved, found)));
         return known.thenCompose(picture -> host.recoverMoves(vm -> picture.isAt(vm.name(), hostId, vm.epoch()))
-                        .thenCompose(done -> host.records())
-                        .thenApply(records -> new Read(picture, records)))
+                        .thenCompose(done -> FoundVms.read(host, hostId, picture)))
                 .thenCompose(read -> machines(workers).thenCompose(machines -> {
                     Map<String, ResolvedSpec> specs = new HashMap<>();
                     read.picture().vms().forEach((name, vm) -> specs.put(name, vm.spec()));
@@ -73,7 +67,8 @@ public final class InventoryReader {
                             hostId,
                             read.records(),
                             machines,
-                            withoutNamesakes(withoutFailovers(read.picture(), read.records()), read.records(), specs),
+                            read.withoutPartial(withoutNamesakes(
+                                    withoutFailovers(read.picture(), read.records()), read.records(), specs)),
                             specs,
                             vm -> LeftBehind.isOn(read.picture(), hostId, vm));
                     return moved.removeLeftovers(
@@ -82,21 +77,24 @@ public final class InventoryReader {
                 }));
     }
 
+    private static CompletionStage<Picture> reclaim(String hostId, Catalog catalog, MovedData moved, FoundVms found) {
+        return moved.markIncomplete(found.partialVolumesOn(hostId))
+                .thenCompose(marked -> moved.volumeIds())
+                .thenCompose(volumes -> catalog.change(
+                        "reclaiming VMs", now -> Inventory.reclaim(hostId, found.records(), volumes, now)))
+                .thenCompose(done -> catalog.current());
+    }
+
     /**
      * Returns the writable volumes of the VMs that are discarded because they have migrated away, or because their
-     * migration to this host did not commit. The volumes of any other discarded VM may hold the only copy of their data. A
-     * mirror manages its copies itself.
+     * migration to this host did not commit. The volumes of any other discarded VM may hold the only copy of their data.
      */
     static Set<String> migratedVolumes(Picture picture, Map<String, VmRecord> records, List<Inventory.Step> steps) {
         Set<Inventory.Step> planned = new HashSet<>(steps);
         return records.values().stream()
                 .filter(vm -> planned.contains(new Inventory.Step.Discard(vm.name())))
                 .filter(vm -> hasLeft(picture, vm) || hasNotArrived(picture, vm))
-                .flatMap(vm -> vm.spec().extras().volumes().stream())
-                .filter(mount -> !mount.readOnly())
-                .map(VolumeMount::name)
-                .filter(volume -> picture.volumes().containsKey(volume)
-                        && picture.find(Kind.MIRRORS, volume).isEmpty())
+                .flatMap(vm -> FoundVms.transferredVolumes(picture, vm))
                 .collect(Collectors.toSet());
     }
 
@@ -110,7 +108,7 @@ public final class InventoryReader {
                         .isPresent();
     }
 
-    /** After a reboot, the record of an incoming VM reads as running. */
+    /** A node that restarted after a reboot may have saved the record of an incoming VM as started. */
     private static boolean hasNotArrived(Picture picture, VmRecord vm) {
         return vm.state() == VmState.INCOMING
                 || (vm.arrival() != null
@@ -145,8 +143,6 @@ public final class InventoryReader {
         });
         return own;
     }
-
-    private record Read(Picture picture, Map<String, VmRecord> records) {}
 
     private static CompletionStage<Map<String, MachineInfo>> machines(Workers workers) {
         List<CompletableFuture<MachineInfo>> asked = new ArrayList<>();

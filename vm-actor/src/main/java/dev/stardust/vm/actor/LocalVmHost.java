@@ -144,6 +144,11 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
         return blocking.get(records::all);
     }
 
+    /** Returns the VMs that a migration has created on this host, and whose start here is not on record. */
+    public CompletionStage<Set<String>> unconfirmedArrivals() {
+        return blocking.get(records::unconfirmedArrivals);
+    }
+
     @Override
     public CompletionStage<VmRecord> begin(VmRecord record, boolean fresh) {
         return services.history

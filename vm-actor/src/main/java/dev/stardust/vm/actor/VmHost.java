@@ -20,8 +20,8 @@ public interface VmHost {
     CompletionStage<Void> save(VmRecord record);
 
     /**
-     * Marks that the guest of an incoming migration is about to run. Once the stage completes, the mark survives a
-     * process crash but not a host crash: see {@link VmRecord#recovered}.
+     * Marks that the guest of an incoming migration is about to run. The mark is durable when the stage completes.
+     * See {@link VmRecord#recovered}.
      */
     CompletionStage<Void> markStarted(String vm);
 

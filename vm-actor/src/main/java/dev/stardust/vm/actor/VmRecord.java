@@ -287,9 +287,14 @@ public record VmRecord(
                 paused ? before.reasonCode() : ReasonCode.OTHER);
     }
 
+    /** Whether a migration has created this record, and has not started the guest. The disks may be incomplete. */
+    boolean awaitsFirstStart() {
+        return arrival != null && startedAttempt.isEmpty() && (state == VmState.INCOMING || state == VmState.FAILED);
+    }
+
     /**
-     * Interprets a record that was read from disk. The "started" mark is not synced before the guest runs, so a host
-     * crash can lose it. An incoming VM from before the host's last reboot therefore counts as started.
+     * Interprets a record that was read from disk. A guest that was handed over runs before its "started" mark is
+     * written. An incoming VM from before the host's last reboot therefore counts as started.
      *
      * @param bootId the host's current boot id
      * @param marked whether the mark exists

@@ -1,6 +1,7 @@
 package dev.stardust.vm.actor;
 
 import dev.stardust.chunk.file.SealedJson;
+import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.worker.FileTree;
 import java.io.IOException;
@@ -9,7 +10,9 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -38,6 +41,18 @@ public final class VmRecords {
 
     void markStarted(String vm) throws IOException {
         Files.write(mark(vm), new byte[0]);
+        NativeFile.syncDirectory(folder.resolve(vm));
+    }
+
+    /** Returns the VMs that a migration has created on this host, and whose start here is not on record. */
+    Set<String> unconfirmedArrivals() throws IOException {
+        Set<String> found = new TreeSet<>();
+        for (String vm : all().keySet()) {
+            if (has(vm) && stored(vm).awaitsFirstStart() && Files.notExists(mark(vm))) {
+                found.add(vm);
+            }
+        }
+        return found;
     }
 
     boolean has(String vm) {
@@ -45,10 +60,11 @@ public final class VmRecords {
     }
 
     public Optional<VmRecord> find(String vm) throws IOException {
-        return has(vm)
-                ? Optional.of(SealedJson.read(file(vm), VmRecord.KIND, VmRecord.VERSION, VmRecord.class)
-                        .recovered(BootId.current(), Files.exists(mark(vm))))
-                : Optional.empty();
+        return has(vm) ? Optional.of(stored(vm).recovered(BootId.current(), Files.exists(mark(vm)))) : Optional.empty();
+    }
+
+    private VmRecord stored(String vm) throws IOException {
+        return SealedJson.read(file(vm), VmRecord.KIND, VmRecord.VERSION, VmRecord.class);
     }
 
     /** Returns all records, by VM name. An unreadable record is logged and skipped. */

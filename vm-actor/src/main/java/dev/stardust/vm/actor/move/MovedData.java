@@ -302,6 +302,15 @@ public final class MovedData {
         }
     }
 
+    /** Marks volumes as incomplete, so that {@link #removeLeftovers} deletes them. Does not block. */
+    public CompletionStage<Void> markIncomplete(Set<String> volumes) {
+        return host.blocking().run(() -> {
+            for (String volume : volumes) {
+                MoveMark.INCOMPLETE.set(host.disks().volumes().folder(volume));
+            }
+        });
+    }
+
     /** Returns the names and ids of this host's complete volumes. A missing id is empty. Does not block. */
     public CompletionStage<Map<String, String>> volumeIds() {
         return host.blocking().get(() -> {
