@@ -77,24 +77,24 @@ function startVm(vm: string): Action {
   };
 }
 
-/** Shuts the guest down if it has an agent, and then stops the VM. */
+/** Asks the guest to shut down, and then stops the VM. */
 async function shutDown(vm: string): Promise<undefined> {
   const details = await get("/vms/{vm}", { vm });
-  const suspended = details.state === "paused" || details.state === "sleeping";
   const time = details.stopTimeoutS ?? GRACE_S;
-  // Just after a migration or a node restart, a guest is not ready because its agent is still reconnecting.
-  const mayReconnect = details.guestAgent && (details.state === "running" || details.state === "outgoing");
-  if ((details.ready || mayReconnect || suspended) && time > 0) {
+  if (!["starting", "stopped", "ended", "failed", "lost"].includes(details.state) && time > 0) {
     const exists = async () => (await get("/overview", { vm: [vm] })).vms[0];
     try {
-      await post("/vms/{vm}/shut-down", { vm, time });
+      if (details.state !== "stopping") {
+        await post("/vms/{vm}/shut-down", { vm, time });
+      }
       const end = performance.now() + (time + GRACE_S) * 1_000;
-      while (performance.now() < end && ["running", "stopping", "outgoing"].includes((await exists())?.state ?? "")) {
+      const shuttingDown = ["running", "stopping", "outgoing", "unknown"];
+      while (performance.now() < end && shuttingDown.includes((await exists())?.state ?? "")) {
         await sleep(300);
       }
     } catch (error) {
-      // A guest that could not resume may have unwritten data in its memory. Otherwise only its agent is missing.
-      if (suspended && !(error instanceof ApiError && error.status === 412)) {
+      // The guest may have unwritten data, so only a guest that is known not to respond is powered off.
+      if (details.state === "unknown" || !(error instanceof ApiError && error.status === 412)) {
         throw error;
       }
     }

@@ -53,6 +53,7 @@ public final class FakeVm implements ExtensibleMachine {
     private GuestState state = new GuestState();
     private boolean destroyed;
     private boolean waiting;
+    private boolean powersOff;
 
     interface Guest {
         /** Does the work that is due. After a {@link BackendWaitException}, the next step repeats the request. */
@@ -108,7 +109,10 @@ public final class FakeVm implements ExtensibleMachine {
 
     private void step() throws IOException {
         try {
-            if (state.timeMs >= state.option("boot_ms", 0)) {
+            if (powersOff) {
+                print("shutting down\n");
+                exit(Phase.ENDED, "guest powered off");
+            } else if (state.timeMs >= state.option("boot_ms", 0)) {
                 guest.step(state);
             }
             if (waiting) {
@@ -171,10 +175,15 @@ public final class FakeVm implements ExtensibleMachine {
         });
     }
 
-    /** Both guests ignore the button. */
+    /** Both guests ignore the button, unless they have the kernel argument {@code power_button=1}. */
     @Override
     public CompletionStage<Void> pressPowerButton() {
-        return life.submit("press the power button of", () -> life.require(Phase.RUNNING, "is not running"));
+        return life.submit("press the power button of", () -> {
+            life.require(Phase.RUNNING, "is not running");
+            synchronized (vcpu) {
+                powersOff = state.option("power_button", 0) == 1;
+            }
+        });
     }
 
     @Override

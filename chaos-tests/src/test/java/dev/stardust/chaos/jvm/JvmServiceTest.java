@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.External;
+import dev.stardust.vm.actor.TestGuest;
 import dev.stardust.vm.catalog.ImageEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -33,6 +34,19 @@ class JvmServiceTest extends OnThreeHosts {
 
     private String running() throws Exception {
         return user.out("ps -q --filter state=running").replace('\n', ' ').strip();
+    }
+
+    @Test
+    void aGuestWithoutTheAgentIsStoppedThroughItsPowerButton() throws Exception {
+        String file = "name: own\nvms: [{name: os, memory: 32MiB, args: 'rate_mibs=0 power_button=1', kernel: %s}]";
+        user.with("deploy", file.formatted(TestGuest.extract(cluster.folder()))).ok();
+
+        user.out("restart os");
+        user.out("deployment stop own");
+
+        String log = user.out("logs os");
+        assertEquals(
+                2, log.lines().filter(line -> line.contains("shutting down")).count(), log);
     }
 
     @Test

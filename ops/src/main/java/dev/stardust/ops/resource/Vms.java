@@ -37,7 +37,8 @@ public final class Vms {
     public static final Operation<Void, Named> STOP =
             act("stop", "Stop a VM immediately, without a guest shutdown.").withoutQuorum();
     public static final Operation<Void, Named> SHUT_DOWN = act(
-                    "shut-down", "Shut a VM down through its guest agent. The main command gets ?time=SECONDS to exit.")
+                    "shut-down",
+                    "Shut a VM down through its guest agent, or else its power button. The main command gets ?time=SECONDS to exit.")
             .withParameter(Vms.TIME, int.class)
             .withoutQuorum();
     public static final Operation<Void, Named> POWER_BUTTON = act(

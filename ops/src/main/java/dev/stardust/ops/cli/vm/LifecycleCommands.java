@@ -66,7 +66,9 @@ public final class LifecycleCommands {
             },
             footer = {"stardust stop web", "stardust stop -t 30 web db"})
     public static class Stop extends OnVms {
-        private static final Set<String> SHUTTING_DOWN = Set.of("running", "stopping", "outgoing");
+        private static final Set<String> WITHOUT_GUEST = Set.of("starting", "stopped", "ended", "failed", "lost");
+
+        private static final Set<String> SHUTTING_DOWN = Set.of("running", "stopping", "outgoing", "unknown");
 
         /** Seconds that a guest gets after its command has exited, to stop other processes and flush its disks. */
         private static final int SHUTDOWN_GRACE_S = 10;
@@ -76,8 +78,7 @@ public final class LifecycleCommands {
                 paramLabel = "SECONDS",
                 description =
                         "Wait this many seconds for the command to exit, or for a guest without the guest agent to"
-                                + " shut down (default: the VM's --stop-timeout, else 10; a guest without the agent is"
-                                + " powered off immediately).")
+                                + " shut down (default: the VM's --stop-timeout, else 10).")
         private Integer timeS;
 
         @Override
@@ -105,48 +106,52 @@ public final class LifecycleCommands {
         }
 
         final void stop(ApiClient client, String vm, JsonNode there) {
-            // The host resumes a paused or sleeping guest in order to shut it down.
-            boolean suspended =
-                    Set.of("paused", "sleeping").contains(there.path("state").asText());
-            boolean ready = there.path("ready").asBoolean() || suspended;
-            // Just after a migration or a node restart, a guest is not ready because its agent is still reconnecting.
-            boolean mayReconnect = there.path("guestAgent").asBoolean()
-                    && Set.of("running", "outgoing")
-                            .contains(there.path("state").asText());
             int limitS = timeS == null ? there.path("stopTimeoutS").asInt(SHUTDOWN_GRACE_S) : timeS;
-            boolean asked = (ready || mayReconnect) && limitS > 0 && shutDown(client, vm, suspended, limitS);
-            if (ready || asked || timeS == null || timeS <= 0 || !pressed(client, vm)) {
-                client.ask(Vms.STOP, null, vm);
+            if (limitS > 0) {
+                shutDown(client, vm, there, limitS, true);
             }
+            client.ask(Vms.STOP, null, vm);
         }
 
-        /** Shuts the guest down through its agent, and waits for that. Returns false if no agent responds. */
-        private static boolean shutDown(ApiClient client, String vm, boolean suspended, int limitS) {
+        /**
+         * Asks the guest to shut down, and waits for that. Fails unless the guest has had its time or is known not to
+         * respond, because its memory may hold unwritten data.
+         */
+        private void shutDown(ApiClient client, String vm, JsonNode there, int limitS, boolean mayRetry) {
+            String state = there.path("state").asText();
+            if (WITHOUT_GUEST.contains(state)) {
+                return;
+            }
+            boolean ready = there.path("ready").asBoolean();
             try {
-                client.tree(Vms.SHUT_DOWN, null, Vms.TIME + "=" + limitS, vm);
-                endsWithin(client, vm, limitS + SHUTDOWN_GRACE_S);
-                return true;
-            } catch (CliException e) {
-                if (suspended && e.exitCode() != CliException.REFUSED) {
-                    throw e; // The guest could not resume, and its memory may hold unwritten data.
+                if (!state.equals("stopping")) {
+                    client.tree(Vms.SHUT_DOWN, null, Vms.TIME + "=" + limitS, vm);
                 }
-                return false;
+            } catch (CliException e) {
+                boolean refused = e.exitCode() == CliException.REFUSED;
+                if (refused && !state.equals("unknown")) {
+                    if (timeS != null && !ready && state.equals("running")) {
+                        client.ask(Vms.POWER_BUTTON, null, vm);
+                        awaitEnd(client, vm, limitS);
+                    }
+                } else if (mayRetry
+                        && (refused || (e.exitCode() == CliException.CONFLICT && SHUTTING_DOWN.contains(state)))) {
+                    // The host may have just returned, or a migration may have just begun.
+                    shutDown(client, vm, client.tree(Vms.GET, null, "", vm), limitS, false);
+                } else {
+                    throw e;
+                }
+                return;
             }
+            awaitEnd(client, vm, limitS + (ready || there.path("guestAgent").asBoolean() ? SHUTDOWN_GRACE_S : 0));
         }
 
-        private boolean pressed(ApiClient client, String vm) {
-            client.ask(Vms.POWER_BUTTON, null, vm);
-            return endsWithin(client, vm, timeS);
-        }
-
-        private static boolean endsWithin(ApiClient client, String vm, int limitS) {
+        private static void awaitEnd(ApiClient client, String vm, int limitS) {
             // After its command exits, a guest is "stopping" while it flushes its disks.
-            return limitS > 0
-                    && RetryPolicy.everyMs(200)
-                            .withinSeconds(limitS)
-                            .await(() -> !SHUTTING_DOWN.contains(client.tree(Vms.GET, null, "", vm)
-                                    .path("state")
-                                    .asText()));
+            var unused = RetryPolicy.everyMs(200)
+                    .withinSeconds(limitS)
+                    .await(() -> !SHUTTING_DOWN.contains(
+                            client.tree(Vms.GET, null, "", vm).path("state").asText()));
         }
     }
 

@@ -113,6 +113,42 @@ class ScriptedNodeTest {
         assertEquals(2, requests.size());
     }
 
+    private List<String> lastSegments() {
+        return requests.stream().map(url -> url.replaceFirst(".*/", "")).toList();
+    }
+
+    @Test
+    void stopAsksTheGuestAndWaitsForItAlthoughItsStateIsUnknown() throws IOException {
+        String unknown = "200 {'name': 'web', 'state': 'unknown'}";
+        String done = "200 {'name': 'web'}";
+        CliRun run = run("stop web", unknown, done, unknown, "200 {'name': 'web', 'state': 'stopped'}", done);
+
+        assertEquals(new CliRun(0, "web\n", ""), run);
+        assertEquals(List.of("web", "shut-down?time=10", "web", "web", "stop"), lastSegments());
+    }
+
+    @Test
+    void stopWaitsForAGuestThatIsShuttingDown() throws IOException {
+        String stopping = "200 {'name': 'web', 'state': 'stopping'}";
+        run("stop web", stopping, stopping, "200 {'name': 'web', 'state': 'stopped'}", "200 {'name': 'web'}");
+
+        assertEquals(List.of("web", "web", "web", "stop"), lastSegments());
+    }
+
+    @Test
+    void stopDoesNotPowerOffAGuestThatItCouldNotAsk() throws IOException {
+        String unknown = "200 {'name': 'web', 'state': 'unknown'}";
+        String refused = "412 {'code': 'REFUSED', 'message': 'its node was stopped'}";
+        String running = "200 {'name': 'web', 'state': 'running', 'ready': true}";
+
+        assertEquals(6, run("stop web", unknown, refused, unknown, refused).code());
+        assertEquals(
+                5,
+                run("stop web", running, "504 {'code': 'TIMEOUT', 'message': 'slow'}")
+                        .code());
+        assertEquals(List.of(), lastSegments().stream().filter("stop"::equals).toList());
+    }
+
     @Test
     void aMissingBusyboxComesWithTheCommandsThatCreateIt() throws IOException {
         CliRun run =

@@ -117,11 +117,12 @@ final class GuestTracker {
     }
 
     void shutDown(ShutDownGuest shut) {
-        guests.agents().shutDown(shut.vm(), null).whenComplete((done, failure) -> {
-            if (failure != null) {
-                shut.actor().tell(new VmCommand.GracePeriodExpired(shut.life()));
-            }
-        });
+        ShutDownGuest.orPowerButton(guests.agents().shutDown(shut.vm(), null), shut.spec(), shut.machine())
+                .whenComplete((done, failure) -> {
+                    if (failure != null) {
+                        shut.actor().tell(new VmCommand.GracePeriodExpired(shut.life()));
+                    }
+                });
     }
 
     private void applyOnceDelivered(String vm, VmEvent exit) {

@@ -102,7 +102,7 @@ public record LifecycleOperations(VmContext vm) {
         return used.isEmpty();
     }
 
-    /** Stops the VM at once, or gives a guest with an agent time to flush its disks. */
+    /** Stops the VM at once, or gives the guest time to flush its disks. */
     public void stop(boolean graceful, StopCause cause, Consumer<VmReply> reply) {
         Consumer<VmReply> once = once(reply);
         if (vm.state() == VmState.STARTING) {
@@ -123,7 +123,7 @@ public record LifecycleOperations(VmContext vm) {
                 Operation.instant(
                         graceful && !moves ? OperationKind.STOP : OperationKind.KILL, once, () -> transitions()
                                 .stop(event, cause, once)),
-                graceful && hasAgent() ? Need.SHUTDOWN : Need.NOTHING);
+                graceful && canShutDown() ? Need.SHUTDOWN : Need.NOTHING);
     }
 
     /** Shuts the guest down, unless the VM is stopped already. */
@@ -181,6 +181,10 @@ public record LifecycleOperations(VmContext vm) {
         return vm.spec().linux() != null;
     }
 
+    private boolean canShutDown() {
+        return hasAgent() || ShutDownGuest.usesPowerButton(vm.spec());
+    }
+
     /** Asks the guest to shut down, through its agent or its power button. The reply does not wait for the shutdown. */
     public void shutDown(HostActor.Act request) {
         boolean button = request.verb() == HostActor.Verb.POWER_BUTTON;
@@ -191,7 +195,7 @@ public record LifecycleOperations(VmContext vm) {
                         suspending ? OperationKind.STOP : OperationKind.ACCESS,
                         request.replyTo()::tell,
                         () -> askGuest(request, button)),
-                button || hasAgent() ? Need.SHUTDOWN : Need.NOTHING);
+                button || canShutDown() ? Need.SHUTDOWN : Need.NOTHING);
     }
 
     private void askGuest(HostActor.Act request, boolean button) {
@@ -202,7 +206,7 @@ public record LifecycleOperations(VmContext vm) {
                             + ": it is migrating. Try again when the migration has finished"));
             return;
         }
-        if (vm.state() == VmState.SLEEPING && (button || hasAgent())) {
+        if (vm.state() == VmState.SLEEPING && (button || canShutDown())) {
             // The guest cannot resume on this host.
             stop(false, request.cause(), request.replyTo()::tell);
             return;
@@ -216,7 +220,9 @@ public record LifecycleOperations(VmContext vm) {
             // First, since the guest may power off before the request returns.
             transitions().shutdownRequested(Objects.requireNonNullElse(request.patienceS(), 0), request.cause());
         }
-        CompletionStage<Void> asked = button ? machine.pressPowerButton() : askAgent(request.patienceS());
+        CompletionStage<Void> asked = button
+                ? machine.pressPowerButton()
+                : ShutDownGuest.orPowerButton(askAgent(request.patienceS()), vm.spec(), machine);
         asked.whenComplete((done, failure) -> {
             if (failure != null && machine != null) {
                 vm.self.tell(new VmCommand.Run(transitions()::shutdownRefused));
@@ -271,7 +277,7 @@ public record LifecycleOperations(VmContext vm) {
             vm.queue.submit(new SleepOperations(vm)
                     .withGuest(
                             Operation.lasting(kind, reply, operation -> restart(operation, request, reply)),
-                            () -> hasAgent() && !isMet(request) && request.stopsGracefully(vm.spec())
+                            () -> canShutDown() && !isMet(request) && request.stopsGracefully(vm.spec())
                                     ? Need.SHUTDOWN
                                     : Need.NOTHING));
         }

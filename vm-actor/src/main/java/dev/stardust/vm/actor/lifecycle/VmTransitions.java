@@ -398,7 +398,8 @@ final class VmTransitions {
                     applyLater(
                             machine.destroy(host.discardSleep(record.name())).thenApply(done -> new VmEvent.Stopped()));
                 } else if (event instanceof VmEvent.CommandEnded || event instanceof VmEvent.EndRequested) {
-                    parent.tell(new ShutDownGuest(record.name(), life, context.getSelf()));
+                    parent.tell(new ShutDownGuest(
+                            record.name(), life, record.spec(), machine.current(), context.getSelf()));
                     int patienceS = event instanceof VmEvent.EndRequested
                             ? record.spec().patienceS()
                             : 0;

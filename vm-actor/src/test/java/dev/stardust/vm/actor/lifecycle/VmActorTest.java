@@ -248,7 +248,7 @@ class VmActorTest {
         VmView stopping = parent.expectMessageClass(HostActor.VmChanged.class).view();
         assertEquals(VmState.STOPPING.label(), stopping.state());
         assertEquals(7, stopping.exitCode());
-        assertEquals(new ShutDownGuest("vm", 0, vm), parent.receiveMessage());
+        assertEquals(new ShutDownGuest("vm", 0, SPEC, null, vm), parent.receiveMessage());
 
         vm.tell(new VmCommand.MachineReport(MachineStatus.Phase.ENDED, "the guest powered off", EndCause.OTHER));
         VmView stopped = parent.expectMessageClass(HostActor.VmChanged.class).view();
