@@ -33,6 +33,9 @@ public final class LeaseKeeper implements AutoCloseable {
     private final Compare ours;
     private final Lane lane = Background.dedicatedLane("lease-keeper");
 
+    /** The latest Raft term that this node knows. */
+    private long term;
+
     private LeaseKeeper(
             Registry registry,
             String hostId,
@@ -91,6 +94,11 @@ public final class LeaseKeeper implements AutoCloseable {
 
     private void tick() {
         runLogged(() -> {
+            long latest = Math.max(registry.now().term(), registry.leaderTerm().orElse(0));
+            if (latest > term) {
+                term = latest;
+                core.renewSoon(); // A new leader places nothing on this host until it has seen a renewal.
+            }
             core.use(length.apply(registry.now()));
             run(core.tick(clockNs.getAsLong()));
         });

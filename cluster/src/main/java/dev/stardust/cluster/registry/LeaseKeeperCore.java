@@ -58,6 +58,11 @@ public final class LeaseKeeperCore {
         length = next;
     }
 
+    /** Makes the next tick renew, unless the lease has yet to be granted. */
+    void renewSoon() {
+        started &= !held;
+    }
+
     /** Call frequently. Sends a renewal every quarter of the TTL, even if earlier attempts have no response yet. */
     public List<Effect> tick(long nowNs) {
         if (started && nowNs - nextSendNs < 0) {

@@ -72,11 +72,13 @@ public final class RaftRegistry implements Registry, AutoCloseable {
         members = new RaftMembers(host, caller);
         majority = new MajorityCheck(host, caller);
         renewals = new RenewalBatcher(this, lane);
+        ElectionReconnects reconnects = new ElectionReconnects(host, settings.electionTimeoutMs());
         guard.every(CHECK_MS, "checking the Raft server", () -> {
             host.backUpMetaFiles();
             host.restartIfClosed(System.nanoTime());
             host.standOnlyAsVoter();
             host.followAddresses();
+            reconnects.tick(System.nanoTime());
         });
         // Not on the guard lane, which blocks on the same disk.
         lane.every(

@@ -139,7 +139,14 @@ final class RegistrySnapshot {
             throw new IOException("unexpected bytes after the checksum");
         }
         return new RegistryState(
-                term, index, revision, TreePMap.fromSortedMap(entries), TreePMap.fromSortedMap(leases), results, order);
+                term,
+                index,
+                revision,
+                revision,
+                TreePMap.fromSortedMap(entries),
+                TreePMap.fromSortedMap(leases),
+                results,
+                order);
     }
 
     private static SortedMap<String, RegistryState.Lease> readLeases(DataInputStream in) throws IOException {

@@ -29,7 +29,7 @@ public final class RegistryState {
 
     /** The state before the first entry. */
     public static final RegistryState EMPTY = new RegistryState(
-            0, 0, 0, TreePMap.empty(), TreePMap.empty(), HashTreePMap.empty(), AmortizedPQueue.empty());
+            0, 0, 0, 0, TreePMap.empty(), TreePMap.empty(), HashTreePMap.empty(), AmortizedPQueue.empty());
 
     /** A live lease and the keys attached to it. */
     record Lease(long ttlMs, long renewRevision, TreePSet<String> keys) {}
@@ -40,6 +40,10 @@ public final class RegistryState {
     private final long term;
     private final long index;
     private final long revision;
+
+    /** The last revision before {@link #term}. A snapshot does not store it, and takes its own revision instead. */
+    private final long termStart;
+
     private final TreePMap<String, Entry> entries;
     private final TreePMap<String, Lease> leases;
     private final HashPMap<String, TxnResult> results;
@@ -49,6 +53,7 @@ public final class RegistryState {
             long term,
             long index,
             long revision,
+            long termStart,
             TreePMap<String, Entry> entries,
             TreePMap<String, Lease> leases,
             HashPMap<String, TxnResult> results,
@@ -56,6 +61,7 @@ public final class RegistryState {
         this.term = term;
         this.index = index;
         this.revision = revision;
+        this.termStart = termStart;
         this.entries = entries;
         this.leases = leases;
         this.results = results;
@@ -104,8 +110,18 @@ public final class RegistryState {
         return views;
     }
 
+    /** Whether a live lease has not been renewed in a term. Only the leader of that term can rely on the result. */
+    public boolean awaitsRenewal(String lease, long inTerm) {
+        Lease found = leases.get(lease);
+        return found != null && found.renewRevision() <= startOf(inTerm);
+    }
+
     TreePMap<String, Entry> entries() {
         return entries;
+    }
+
+    private long startOf(long otherTerm) {
+        return otherTerm > term ? revision : termStart;
     }
 
     TreePMap<String, Lease> leases() {
@@ -134,7 +150,8 @@ public final class RegistryState {
         }
         TxnResult before = results.get(txn.requestId());
         if (before != null) {
-            RegistryState same = new RegistryState(term, index, revision, entries, leases, results, resultOrder);
+            RegistryState same =
+                    new RegistryState(term, index, revision, startOf(term), entries, leases, results, resultOrder);
             return new Applied(same, before, List.of());
         }
         boolean held = true;
@@ -284,7 +301,8 @@ public final class RegistryState {
                 newOrder = newOrder.minus();
             }
             return new Applied(
-                    new RegistryState(term, index, result.revision(), newEntries, newLeases, newResults, newOrder),
+                    new RegistryState(
+                            term, index, result.revision(), startOf(term), newEntries, newLeases, newResults, newOrder),
                     result,
                     List.copyOf(events));
         }

@@ -10,6 +10,9 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -20,6 +23,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
 import org.apache.ratis.client.RaftClient;
@@ -96,6 +100,26 @@ class RaftRegistryTest {
         RaftRegistry again = peers.start(peers.first("n1").existing());
         assertEquals(List.of("", "2"), values(get(again.current()).under("")));
         assertEquals(result, get(again.commit(create)), "a retry after a restart answers the same");
+    }
+
+    @Test
+    void aReturnedVoterIsAskedForItsVoteAlthoughItsOldConnectionIsSilent() throws Exception {
+        RaftRegistry one = peers.cluster(3).get(0);
+        RaftSettings third = peers.joining("n3").existing();
+        peers.stop("n3");
+        get(one.commit(TestPeers.put("missed by n3", ""))); // Now n3 cannot be elected.
+        peers.stop("n2");
+        until("n1 knows no leader", () -> one.leader().isEmpty());
+
+        Socket silent;
+        try (ServerSocket port = new ServerSocket(third.port(), 1, InetAddress.getLoopbackAddress())) {
+            port.setSoTimeout((int) TimeUnit.SECONDS.toMillis(Eventually.DEADLINE_S));
+            silent = port.accept();
+        }
+        try (silent) {
+            peers.start(third);
+            assertEquals("n1", peers.leader());
+        }
     }
 
     @Test

@@ -12,6 +12,7 @@ import dev.stardust.cluster.registry.RegistryException;
 import dev.stardust.scheduler.deploy.IdleClones;
 import dev.stardust.scheduler.host.HostEventLogger;
 import dev.stardust.scheduler.job.ScheduledJobs;
+import dev.stardust.scheduler.host.SilentHosts;
 import dev.stardust.scheduler.move.DrainController;
 import dev.stardust.scheduler.move.MoveExecutor;
 import dev.stardust.scheduler.snapshot.DeploymentSchedules;
@@ -181,6 +182,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     private final DrainController drains;
     private final Rebalancer rebalancer;
     private final HostEventLogger hostEvents;
+    private final SilentHosts silentHosts;
     private final EventLog events;
 
     /** The last cluster state in which no VM needed a failover. */
@@ -210,6 +212,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         super(context);
         this.events = events;
         hostEvents = new HostEventLogger(events);
+        silentHosts = new SilentHosts(catalog);
         this.catalog = catalog;
         this.hosts = new HostDesk(hosts);
         snapshots = new ScheduledSnapshots(catalog, this.hosts, Instant::now);
@@ -285,13 +288,21 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
 
     /** Plans one request at a time, so that each plan sees the reservations of the previous one. */
     private Behavior<Command> decideNext() {
-        if (!deciding && !queue.isEmpty()) {
+        if (!deciding && !queue.isEmpty() && !awaitsReports(queue.element())) {
             deciding = true;
             SchedulerRequest request = queue.remove();
             String id = request.newId();
             getContext().pipeToSelf(decide(request, id), (plan, failure) -> new Planned(request, id, plan, failure));
         }
         return this;
+    }
+
+    private boolean awaitsReports(SchedulerRequest request) {
+        try {
+            return (request.reserves() || request instanceof Failover) && silentHosts.arePending();
+        } catch (ClusterException e) {
+            return false; // The plan reports the unreadable entry.
+        }
     }
 
     private boolean decides() {
@@ -418,8 +429,9 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         OptionalLong term = catalog.leaderTerm();
         try {
             hostEvents.tick(picture, term.isPresent());
+            silentHosts.tick(System.nanoTime());
             if (term.isEmpty() || picture == watched || queue.peek() instanceof Failover) {
-                return this;
+                return decideNext(); // A request may have waited for the hosts' reports.
             }
             if (Failover.isDue(picture)) {
                 queue.addFirst(new Failover(
@@ -430,7 +442,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
             getContext().getLog().debug("cannot check for VMs that need a failover", e);
         }
         watched = picture;
-        return this;
+        return decideNext();
     }
 
     private Behavior<Command> onHousekeeping(Housekeeping m) {

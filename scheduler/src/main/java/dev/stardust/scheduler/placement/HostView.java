@@ -36,6 +36,7 @@ import org.pcollections.PSet;
  * @param drained whether it is drained, and so takes no new VMs
  * @param labels the labels that VMs can require or prefer
  * @param diskFull whether its disk is full
+ * @param silent whether it has not reported since an election, and so may be down
  * @param cpus its reserved vCPUs and its CPU load
  */
 public record HostView(
@@ -51,6 +52,7 @@ public record HostView(
         boolean drained,
         Map<String, String> labels,
         boolean diskFull,
+        boolean silent,
         HostCpus cpus) {
     public HostView {
         hypervisors = List.copyOf(hypervisors);
@@ -94,6 +96,7 @@ public record HostView(
                 drained,
                 labels,
                 diskFull,
+                false,
                 HostCpus.UNKNOWN);
     }
 
@@ -132,6 +135,9 @@ public record HostView(
         if (state != HostState.ALIVE) {
             return Optional.of(state.words());
         }
+        if (silent) {
+            return Optional.of("has not reported since the last leader election (check that its node is running)");
+        }
         if (diskFull) {
             return Optional.of("has a full disk (free space there, for example with 'stardust prune')");
         }
@@ -166,6 +172,7 @@ public record HostView(
                                         .map(HostLabels::labels)
                                         .orElse(Map.of()),
                                 picture.full().contains(id),
+                                picture.all(Kind.SILENT).containsKey(id),
                                 HostCpus.of(
                                         picture,
                                         id,
@@ -264,7 +271,20 @@ public record HostView(
     /** Returns this host as it is during its drain. */
     HostView whenDrained() {
         return new HostView(
-                id, name, state, memoryMib, usedMib, vms, hypervisors, groups, volumes, true, labels, diskFull, cpus);
+                id,
+                name,
+                state,
+                memoryMib,
+                usedMib,
+                vms,
+                hypervisors,
+                groups,
+                volumes,
+                true,
+                labels,
+                diskFull,
+                silent,
+                cpus);
     }
 
     /** Returns this host with the VM added. */
@@ -295,6 +315,7 @@ public record HostView(
                 drained,
                 labels,
                 diskFull,
+                silent,
                 cpus.changed(demand.cpus(), by));
     }
 }

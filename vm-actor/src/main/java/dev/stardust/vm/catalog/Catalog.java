@@ -3,6 +3,7 @@ package dev.stardust.vm.catalog;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.cluster.protocol.WireVersion;
 import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.registry.LeaseKeeper;
 import dev.stardust.cluster.registry.Registry;
 import dev.stardust.cluster.registry.WatchEvent;
 import java.util.List;
@@ -120,6 +121,11 @@ public final class Catalog {
             release.run();
             throw e;
         }
+    }
+
+    /** Whether a host holds a lease that it has not renewed in the term of this node's leadership. */
+    public boolean hasNotReported(String host, long term) {
+        return registry.now().awaitsRenewal(LeaseKeeper.leaseOf(host), term);
     }
 
     /** Returns the Raft term if this node is the leader, otherwise empty. */

@@ -44,6 +44,9 @@ public final class Kind<T> {
     /** The live hosts whose disk is full. Each entry expires with its host's lease. */
     public static final Kind<Boolean> FULL = json("full/", Boolean.class);
 
+    /** The live hosts that have not renewed their leases since an election. Each entry expires with its host's lease. */
+    public static final Kind<Boolean> SILENT = json("silent/", Boolean.class);
+
     /** Internal: not part of the supported API. */
     public static final Kind<MemoryUseEntry> MEMORY_USE = json("memory-use/", MemoryUseEntry.class);
 
@@ -194,6 +197,7 @@ public final class Kind<T> {
             LABELS,
             FENCED,
             FULL,
+            SILENT,
             MEMORY_USE,
             CPU_USE,
             GARBAGE,

@@ -49,6 +49,7 @@ public final class Roots {
             Kind.LABELS,
             Kind.FENCED,
             Kind.FULL,
+            Kind.SILENT,
             Kind.MEMORY_USE,
             Kind.CPU_USE,
             Kind.GARBAGE,
