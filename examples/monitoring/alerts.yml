@@ -157,6 +157,15 @@ groups:
           summary: "Some chunks of {{ $labels.job }} have only one live copy"
           description: "Another host failure would lose data. Check the replication with 'stardust cluster status'."
 
+      - alert: StardustVolumeDegraded
+        expr: max by (job, state) (stardust_cluster_replicated_disks{state=~"degraded|unavailable"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Replicated volumes or disks of {{ $labels.job }} are {{ $labels.state }}"
+          description: "Find the reason with 'stardust volume ls -o json', or with 'stardust explain VM' for a VM's own disks."
+
       - alert: StardustReplicationStalled
         expr: avg_over_time(stardust_replication_stalled[5m]) > 0
         for: 15m

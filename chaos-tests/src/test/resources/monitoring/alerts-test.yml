@@ -235,6 +235,20 @@ tests:
         exp_samples: [{labels: '{severity="warning"}', value: 1}]
       - {eval_time: 70m, expr: *SingleCopies}
 
+  - name: StardustVolumeDegraded
+    interval: 1m
+    input_series:
+      - series: stardust_cluster_replicated_disks{job="stardust",instance="a",state="degraded"}
+        values: 0x9 2x39 0x39
+      - series: stardust_cluster_replicated_disks{job="stardust",instance="a",state="syncing"}
+        values: 1x89
+    promql_expr_test:
+      - {eval_time: 14m, expr: &VolumeDegraded 'ALERTS{alertname="StardustVolumeDegraded",alertstate="firing"}'}
+      - eval_time: 15m
+        expr: sum without (alertname, alertstate, job) (ALERTS{alertname="StardustVolumeDegraded",alertstate="firing"})
+        exp_samples: [{labels: '{severity="warning",state="degraded"}', value: 1}]
+      - {eval_time: 70m, expr: *VolumeDegraded}
+
   - name: StardustReplicationStalled
     interval: 1m
     input_series:

@@ -90,6 +90,26 @@ class JvmStandbyTest extends OnThreeHosts {
     }
 
     @Test
+    void hostsThatFailWithinTheirLeasesNeitherBlockFlushesNorGetVmsFromANewLeader() throws Exception {
+        cluster.electLeader("node-1");
+        cluster.crashNode("node-3");
+        cluster.crashNode("node-4");
+        cluster.electLeader("node-2");
+        Future<Cli.Answer> placed = inBackground(() -> user.type(RUN + "web --host node-3 app sleep 100000"));
+
+        shell("db", "echo second >>/data/rows; sync");
+
+        assertTrue(copies().contains("node-1"), copies().toString());
+        user.await("/events", "", "its flushes wait for its copy on node-");
+        assertEquals("degraded", user.get("/volumes/rows").at("/copies/state").asText());
+        assertTrue(
+                placed.get().err().contains("node-3 has not reported since"),
+                placed.get().err());
+        cluster.startNode("node-3");
+        user.out(RUN + "web --host node-3 app sleep 100000");
+    }
+
+    @Test
     void aDrainMovesAStandbyAndAMigrationPrefersIt() throws Exception {
         user.out("drain node-3 --watch");
         assertEquals(List.of("node-1", "node-2", "node-4"), copies());

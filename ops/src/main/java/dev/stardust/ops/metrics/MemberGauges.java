@@ -12,6 +12,7 @@ import dev.stardust.ops.member.SingleCount;
 import dev.stardust.ops.resource.Tiers;
 import dev.stardust.ops.store.StoreChecks;
 import dev.stardust.ops.tier.HostTiers;
+import dev.stardust.ops.volume.MirrorState;
 import dev.stardust.scheduler.placement.HostView;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.VmState;
@@ -27,7 +28,9 @@ import dev.stardust.vm.dedup.FileSystemMeter;
 import dev.stardust.vm.memory.MemoryMeter;
 import dev.stardust.vm.memory.VmMemory;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.EnumSet;
+import java.util.List;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
@@ -98,7 +101,24 @@ final class MemberGauges {
                         1,
                         "host",
                         host));
+        replicatedDisks(picture, out);
         backups(bucketTier, picture, out);
+    }
+
+    static void replicatedDisks(Picture picture, Samples out) {
+        List<String> states = picture.all(Kind.MIRRORS).entrySet().stream()
+                .map(mirror -> new MirrorState(picture, mirror.getKey(), mirror.getValue())
+                        .state()
+                        .state())
+                .toList();
+        for (String state : List.of("healthy", "syncing", "degraded", "single", "unavailable")) {
+            out.add(
+                    "cluster_replicated_disks",
+                    "The replicated volumes and disks, by the state of their copies.",
+                    Collections.frequency(states, state),
+                    "state",
+                    state);
+        }
     }
 
     static void fileSystems(FileSystemMeter meter, Samples out) {

@@ -11,7 +11,7 @@ import dev.stardust.vm.catalog.Picture;
 import java.util.List;
 import java.util.stream.Collectors;
 
-/** Derives the state of a mirror's copies from the cluster state. Internal: not part of the supported API. */
+/** Derives the state of a mirror's copies from the cluster state. */
 public record MirrorState(Picture picture, String name, MirrorEntry entry) {
     /** Returns a sentence about each replicated disk of a VM, other than its volumes. Each starts with a full stop. */
     public static String ofDisks(Picture picture, String vm) {
@@ -27,7 +27,7 @@ public record MirrorState(Picture picture, String name, MirrorEntry entry) {
         return text.toString();
     }
 
-    CopyState state() {
+    public CopyState state() {
         if (!entry.isCurrent(Mirrors.era(picture))) {
             return entry.foundNoCopy(Mirrors.era(picture), picture.living())
                     ? new CopyState("unavailable", "no living host has a copy since the recovery of the cluster")
@@ -51,6 +51,11 @@ public record MirrorState(Picture picture, String name, MirrorEntry entry) {
         }
         if (picture.hosts().size() == 1) {
             return new CopyState("single", hosts + ", the cluster's only host");
+        }
+        List<String> stalled = entry.stalled().stream().filter(good::contains).toList();
+        if (!stalled.isEmpty()) {
+            return new CopyState(
+                    "degraded", hosts + "; further flushes wait for: " + names(stalled) + fullDisks(stalled));
         }
         if (good.size() >= StandbyPlan.wantedCopies(picture)) {
             return new CopyState("healthy", hosts);
@@ -76,7 +81,10 @@ public record MirrorState(Picture picture, String name, MirrorEntry entry) {
         }
         if (!behind.isEmpty()) {
             boolean firstCopy = copies.stream().noneMatch(copy -> copy.state() == MirrorEntry.State.STALE);
-            return new CopyState(firstCopy ? "syncing" : "degraded", good + "; catching up: " + names(behind));
+            String full = fullDisks(behind);
+            return new CopyState(
+                    firstCopy && full.isEmpty() ? "syncing" : "degraded",
+                    good + "; catching up: " + names(behind) + full);
         }
         long usable = picture.living().stream()
                 .filter(host -> !picture.full().contains(host))
@@ -84,6 +92,11 @@ public record MirrorState(Picture picture, String name, MirrorEntry entry) {
         return usable > copies.size()
                 ? new CopyState("syncing", good + "; another host is about to get a copy")
                 : new CopyState("degraded", good + "; every other host is down or full");
+    }
+
+    private String fullDisks(List<String> hosts) {
+        List<String> full = hosts.stream().filter(picture.full()::contains).toList();
+        return full.isEmpty() ? "" : "; disk full: " + names(full);
     }
 
     private String names(List<String> hosts) {

@@ -74,7 +74,9 @@ public final class StandbyPlan {
         Mirrors.owner(picture, name).filter(picture.hosts()::containsKey).ifPresent(chosen::add);
         entry.primaryHost().ifPresent(chosen::add);
         Predicate<String> takesCopy = host -> picture.living().contains(host)
-                && (hasCopy(host) || !picture.full().contains(host))
+                && (hasCopy(host)
+                        || (!picture.full().contains(host)
+                                && picture.find(Kind.SILENT, host).isEmpty()))
                 && picture.hosts().get(host).level() >= HostEntry.MIRROR_LEVEL;
         boolean found = true;
         while (found && chosen.size() < wantedCopies(picture)) {
@@ -86,6 +88,15 @@ public final class StandbyPlan {
         found = true;
         while (found && chosen.stream().filter(picture.living()::contains).count() < 2) {
             found = choose(takesCopy);
+        }
+        // Only one more, because a slow link of the primary would stall each further standby too.
+        if (!entry.stalled().isEmpty()
+                && chosen.stream()
+                                .filter(host -> picture.living().contains(host)
+                                        && !entry.stalled().contains(host))
+                                .count()
+                        < 2) {
+            choose(takesCopy);
         }
         chosen.addAll(Mirrors.targets(picture, name));
         // Without a replacement, an absent host keeps its copy, and later gets only the changes.

@@ -57,6 +57,20 @@ class StandbyPlanTest {
     }
 
     @Test
+    void oneOtherHostStepsInIfAllStandbysAreStalled() {
+        TestCluster cluster = cluster("a", "b", "c", "d", "e").write(Kind.SILENT.put("e", true));
+        MirrorEntry entry = inSyncOn("a", "b", "c");
+
+        assertEquals(Set.of("a", "b", "c"), plan(cluster, entry.withStalled(List.of("b"))));
+        assertEquals(Set.of("a", "b", "c", "d"), plan(cluster, entry.withStalled(List.of("b", "c"))));
+        cluster.write(Kind.SILENT.delete("e"));
+        assertEquals(
+                4,
+                plan(cluster, inSyncOn("a", "b", "c", "d").withStalled(List.of("b", "c", "d")))
+                        .size());
+    }
+
+    @Test
     void aHostThatKeepsLosingItsCopyIsTheLastResort() {
         assertEquals(Set.of("a", "b"), plan(cluster("a", "b", "c"), inSyncOn("a", "b"), "c"));
         assertEquals(Set.of("a", "b"), plan(cluster("a", "b"), inSyncOn("a"), "b"));

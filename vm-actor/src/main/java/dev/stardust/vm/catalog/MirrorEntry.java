@@ -1,5 +1,6 @@
 package dev.stardust.vm.catalog;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
@@ -20,6 +21,7 @@ import java.util.function.Predicate;
  * @param forkedAt the last generation of an earlier era whose writes the copies have; else 0
  * @param reports during a recovery, the generation in which each host's copy was last in sync, or 0; else null
  * @param mismatch what the last comparison of the copies could not repair; else null
+ * @param stalled the hosts of failing standbys that stay in sync, because too few other copies are
  */
 public record MirrorEntry(
         long generation,
@@ -28,7 +30,8 @@ public record MirrorEntry(
         List<Copy> copies,
         long forkedAt,
         Map<String, Long> reports,
-        String mismatch) {
+        String mismatch,
+        @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> stalled) {
     private static final int ERA_SHIFT = 36;
 
     /** What is known about a copy's content. */
@@ -51,6 +54,7 @@ public record MirrorEntry(
     public MirrorEntry {
         copies = List.copyOf(copies);
         reports = reports == null ? null : new TreeMap<>(reports);
+        stalled = stalled == null ? List.of() : List.copyOf(stalled);
     }
 
     /**
@@ -60,12 +64,12 @@ public record MirrorEntry(
      */
     public static MirrorEntry of(long era, long revision, String copy, String host) {
         return new MirrorEntry(
-                firstOf(era) + revision, copy, 1, List.of(new Copy(copy, host, State.IN_SYNC)), 0, null, null);
+                firstOf(era) + revision, copy, 1, List.of(new Copy(copy, host, State.IN_SYNC)), 0, null, null, null);
     }
 
     /** Completes an entry that has not been stored yet. */
     public MirrorEntry startingWith(int minimum, List<Copy> all) {
-        return new MirrorEntry(generation, primary, minimum, all, 0, null, null);
+        return new MirrorEntry(generation, primary, minimum, all, 0, null, null, null);
     }
 
     /** Returns the lowest generation of an era. */
@@ -131,8 +135,17 @@ public record MirrorEntry(
         return next(primary, otherMinCopies, otherCopies, otherMismatch);
     }
 
+    /** Returns this entry, which has not been stored yet, with other stalled hosts. */
+    public MirrorEntry withStalled(List<String> hosts) {
+        return new MirrorEntry(generation, primary, minCopies, copies, forkedAt, reports, mismatch, hosts);
+    }
+
     private MirrorEntry next(String leader, int minimum, List<Copy> all, String difference) {
-        return new MirrorEntry(generation + 1, leader, minimum, all, forkedAt, reports, difference);
+        List<String> stillStalled = all.stream()
+                .filter(copy -> copy.inSync() && !copy.id.equals(leader) && stalled.contains(copy.host))
+                .map(Copy::host)
+                .toList();
+        return new MirrorEntry(generation + 1, leader, minimum, all, forkedAt, reports, difference, stillStalled);
     }
 
     /** Whether a recovery still needs the report of a host. */
@@ -154,7 +167,7 @@ public record MirrorEntry(
         if (id != null) {
             found.add(new Copy(id, host, State.NEW));
         }
-        return new MirrorEntry(begun ? generation + 1 : firstOf(era), null, minCopies, found, 0, all, null);
+        return new MirrorEntry(begun ? generation + 1 : firstOf(era), null, minCopies, found, 0, all, null, null);
     }
 
     /** Whether these hosts have all reported to a recovery, and none has a copy. */
@@ -176,7 +189,7 @@ public record MirrorEntry(
                 .filter(copy -> reports.get(copy.host) == newest)
                 .map(copy -> new Copy(copy.id, copy.host, State.IN_SYNC))
                 .toList();
-        return Optional.of(new MirrorEntry(generation + 1, null, minCopies, best, newest, null, null));
+        return Optional.of(new MirrorEntry(generation + 1, null, minCopies, best, newest, null, null, null));
     }
 
     /** Whether the in-sync copies have all acknowledged writes of a copy that was last in sync in this generation. */

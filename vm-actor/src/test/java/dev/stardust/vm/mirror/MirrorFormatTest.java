@@ -103,10 +103,18 @@ class MirrorFormatTest {
         String json = "{\"generation\":7,\"primary\":\"a\",\"minCopies\":2,\"copies\":[{\"id\":\"a\",\"host\":\"h\","
                 + "\"state\":\"IN_SYNC\"}],\"forkedAt\":3,\"reports\":{\"h\":5},\"mismatch\":\"m\"}";
         MirrorEntry entry = new MirrorEntry(
-                7, "a", 2, List.of(new MirrorEntry.Copy("a", "h", MirrorEntry.State.IN_SYNC)), 3, Map.of("h", 5L), "m");
+                7,
+                "a",
+                2,
+                List.of(new MirrorEntry.Copy("a", "h", MirrorEntry.State.IN_SYNC)),
+                3,
+                Map.of("h", 5L),
+                "m",
+                null);
 
         assertEquals(entry, Json.read(json, MirrorEntry.class));
         assertEquals(json, Json.write(entry));
+        assertEquals(json.replace("\"m\"", "\"m\",\"stalled\":[\"h\"]"), Json.write(entry.withStalled(List.of("h"))));
     }
 
     @Test

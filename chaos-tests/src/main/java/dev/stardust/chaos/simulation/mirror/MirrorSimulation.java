@@ -2,7 +2,6 @@ package dev.stardust.chaos.simulation.mirror;
 
 import dev.stardust.vm.catalog.MirrorEntry;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
@@ -15,7 +14,6 @@ import java.util.stream.LongStream;
  */
 public final class MirrorSimulation {
     private static final long FAULTS_MS = 60_000;
-    private static final long SETTLE_MS = 240_000;
     private static final int DETECTION_SEEDS = 3_000;
 
     /** The outcome of a history. {@code breach} is empty if all invariants held. */
@@ -30,11 +28,13 @@ public final class MirrorSimulation {
         random = world.time.random;
     }
 
+    /** Also runs the {@link ProgressSimulation} of that seed. */
     public static Result run(long seed, MirrorFlaw flaw) {
         MirrorSimulation simulation = new MirrorSimulation(seed, flaw);
         MirrorWorld world = simulation.world;
         simulation.run();
-        return new Result(seed, world.ledger.flushes(), simulation.faults, world.promotions, world.breach);
+        String breach = world.breach.isEmpty() ? ProgressSimulation.run(seed) : world.breach;
+        return new Result(seed, world.ledger.flushes(), simulation.faults, world.promotions, breach);
     }
 
     /** Returns the first history in which a flaw violates a safety invariant. */
@@ -51,42 +51,17 @@ public final class MirrorSimulation {
 
     private void run() {
         runFaults();
-        world.calm = true;
         world.partitions.clear();
-        while (world.breach.isEmpty() && !isSettled()) {
-            step();
-            if (world.time.nowMs() > FAULTS_MS + SETTLE_MS) {
-                world.fail("the copies have not been repaired: " + world.state());
-            }
-        }
-        List<SimulatedCopy> copies = world.inSyncCopies();
-        if (copies.stream().anyMatch(copy -> !Arrays.equals(copy.durable, copies.get(0).cached))) {
-            world.fail("the copies differ at the end");
-        }
-        if (copies.stream().anyMatch(copy -> !copy.loadDirty().isEmpty())) {
-            world.fail("a copy has dirty regions at the end");
-        }
+        world.hosts.values().forEach(host -> host.fault.end());
+        world.settle();
     }
 
     private void runFaults() {
         world.time.after(2_000, this::injectFault);
         superviseCluster();
         while (world.breach.isEmpty() && world.time.nowMs() < FAULTS_MS) {
-            step();
+            world.step();
         }
-    }
-
-    private void step() {
-        world.time.step();
-        world.check();
-    }
-
-    private boolean isSettled() {
-        MirrorWorld.State state = world.state();
-        return world.hosts.get(state.owner()).isSettled()
-                && world.inSyncCopies().size() == 3
-                && world.inSyncCopies().stream()
-                        .allMatch(copy -> copy.loadDirty().isEmpty());
     }
 
     /** Plays the leader: expires leases, fails the VM over, and commits its migration. */
@@ -129,7 +104,7 @@ public final class MirrorSimulation {
         SimulatedMirrorHost host = anyHost();
         MirrorWorld.State now = world.state();
         long forMs = random.nextInt(random.nextBoolean() ? 2_000 : 14_000);
-        switch (random.nextInt(20)) {
+        switch (random.nextInt(22)) {
             case 0, 1, 2, 3 -> host.losePower(forMs);
             case 4, 5 -> host.crashNode();
             case 6 -> host.stopGuest();
@@ -140,6 +115,7 @@ public final class MirrorSimulation {
             case 14, 15 -> destroy(host);
             case 16, 17 -> world.publish(now.era(), now.entry(), now.owner(), host.name, now.alive());
             case 18 -> world.hosts.values().forEach(each -> each.losePower(random.nextInt(3_000)));
+            case 19, 20 -> host.fault.begin(StandbyFault.KINDS.get(random.nextInt(StandbyFault.KINDS.size())), forMs);
             default -> {
                 if (random.nextBoolean()) {
                     world.rewind();

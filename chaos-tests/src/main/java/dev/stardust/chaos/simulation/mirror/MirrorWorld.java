@@ -4,6 +4,7 @@ import dev.stardust.vm.catalog.MirrorEntry;
 import dev.stardust.vm.catalog.MirrorEntry.Copy;
 import dev.stardust.vm.mirror.core.CopyRecord;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -17,6 +18,7 @@ import java.util.stream.Collectors;
 /** The hosts and the cluster state of one history, and the invariants that hold after each event. */
 final class MirrorWorld {
     static final int HOSTS = 4;
+    private static final long SETTLE_MS = 240_000;
 
     /** The cluster state. {@code owner} is the host of the VM, and {@code target} that of its migration. */
     record State(long revision, long era, MirrorEntry entry, String owner, String target, Set<String> alive) {}
@@ -34,6 +36,12 @@ final class MirrorWorld {
 
     /** Whether faults and writes have stopped. */
     boolean calm;
+
+    /** The number of copies that the plans aim at. */
+    int wantedCopies = 3;
+
+    /** Whether the guest flushes after each write and waits for that, as a database's log does. */
+    boolean commitsEachWrite;
 
     String breach = "";
     int promotions;
@@ -92,7 +100,7 @@ final class MirrorWorld {
         if (!reachesLeader(host)) {
             return;
         }
-        time.after(time.random.nextInt(calm || time.random.nextInt(6) > 0 ? 30 : 8_000), () -> {
+        time.after(time.random.nextInt(calm || time.prompt || time.random.nextInt(6) > 0 ? 30 : 8_000), () -> {
             State now = state();
             boolean unchanged = now.entry().equals(from.entry()) && now.owner().equals(from.owner());
             if (now.era() == from.era() && (unchanged || flaw == MirrorFlaw.UNCONDITIONAL_CHANGE)) {
@@ -101,7 +109,7 @@ final class MirrorWorld {
                     endRecovery(now.entry());
                 }
                 State result = state();
-                if (calm || time.random.nextInt(10) > 0) {
+                if (calm || time.prompt || time.random.nextInt(10) > 0) {
                     time.after(time.delayMs(), () -> committed.accept(result));
                 }
             }
@@ -118,7 +126,7 @@ final class MirrorWorld {
         MirrorEntry entry = old.entry();
         if (flaw == MirrorFlaw.TRUSTED_REWIND) {
             entry = new MirrorEntry(
-                    MirrorEntry.firstOf(now.era() + 1), null, entry.minCopies(), entry.copies(), 0, null, null);
+                    MirrorEntry.firstOf(now.era() + 1), null, entry.minCopies(), entry.copies(), 0, null, null, null);
         } else {
             newest = new HashSet<>(inSyncCopies());
         }
@@ -163,6 +171,36 @@ final class MirrorWorld {
         return found;
     }
 
+    /** Whether the wanted copies are in sync and clean, and the entry needs no change. */
+    private boolean isSettled() {
+        return hosts.get(state().owner()).isSettled()
+                && inSyncCopies().size() == wantedCopies
+                && state().entry().stalled().isEmpty()
+                && inSyncCopies().stream().allMatch(copy -> copy.loadDirty().isEmpty());
+    }
+
+    /** Runs the next event, and checks the invariants. */
+    void step() {
+        time.step();
+        check();
+    }
+
+    /** Stops the writes, waits for the repairs, and checks that the copies are equal. The faults must have ended. */
+    void settle() {
+        calm = true;
+        long limitMs = time.nowMs() + SETTLE_MS;
+        while (breach.isEmpty() && !isSettled()) {
+            step();
+            if (time.nowMs() > limitMs) {
+                fail("the copies have not been repaired: " + state());
+            }
+        }
+        List<SimulatedCopy> copies = inSyncCopies();
+        if (copies.stream().anyMatch(copy -> !Arrays.equals(copy.durable, copies.get(0).cached))) {
+            fail("the copies differ at the end");
+        }
+    }
+
     void acknowledge(Ledger.Flushed flushed, boolean replaced) {
         if (replaced) {
             fail("a flush of a former writer was acknowledged");
@@ -184,7 +222,7 @@ final class MirrorWorld {
         }
     }
 
-    void check() {
+    private void check() {
         if (newest == null) {
             for (SimulatedCopy copy : inSyncCopies()) {
                 ledger.missingIn(copy)

@@ -6,6 +6,7 @@ import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 
 /** One end of a simulated stream connection. A partition delays its messages, and closing it loses some. */
 final class Pipe implements MirrorSource.Link {
@@ -13,6 +14,9 @@ final class Pipe implements MirrorSource.Link {
 
     Consumer<MirrorMessage> onMessage = message -> {};
     Runnable onClose = () -> {};
+
+    /** How long this end takes for each message. */
+    LongSupplier receiveMs = () -> 0;
 
     private final Timeline time;
     private final BooleanSupplier reachable;
@@ -46,7 +50,7 @@ final class Pipe implements MirrorSource.Link {
     private void transmit(Runnable arrival) {
         inFlight.add(arrival);
         if (inFlight.size() == 1) {
-            time.after(time.delayMs(), this::deliver);
+            time.after(time.delayMs() + other.receiveMs.getAsLong(), this::deliver);
         }
     }
 
@@ -58,7 +62,7 @@ final class Pipe implements MirrorSource.Link {
         } else {
             Runnable arrival = inFlight.remove();
             if (!inFlight.isEmpty()) {
-                time.after(time.random.nextInt(2), this::deliver);
+                time.after(time.random.nextInt(2) + other.receiveMs.getAsLong(), this::deliver);
             }
             arrival.run();
         }

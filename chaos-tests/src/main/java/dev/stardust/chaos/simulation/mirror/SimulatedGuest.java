@@ -47,6 +47,11 @@ final class SimulatedGuest {
                     hadError = false;
                     flush();
                 }
+            } else if (world.commitsEachWrite) {
+                if (flushing == null && source.hasCapacity()) {
+                    write();
+                    flush();
+                }
             } else if (flushing == null && world.time.random.nextInt(3) == 0) {
                 flush();
             } else if (source.hasCapacity()) {
@@ -87,6 +92,10 @@ final class SimulatedGuest {
         // A flush without a write since the last one completes at once, and promises nothing new.
         flushing = source.isConfirmed(flushId) ? null : content;
         replaced = wroteAsFormerWriter;
+    }
+
+    boolean waitsForFlush() {
+        return flushing != null;
     }
 
     /** Completes the pending flush if the primary has confirmed it. */

@@ -25,6 +25,7 @@ final class SimulatedMirrorHost {
     private static final long REQUEST_TIMEOUT_MS = 1_000;
 
     final String name;
+    final StandbyFault fault;
     final List<SimulatedCopy> copies = new ArrayList<>();
 
     /** Whether a copy of this host was ever wiped or deleted. */
@@ -42,6 +43,7 @@ final class SimulatedMirrorHost {
     SimulatedMirrorHost(MirrorWorld world, String name) {
         this.world = world;
         this.name = name;
+        fault = new StandbyFault(world.time);
         view = world.state();
         world.time.after(world.time.random.nextInt(100), this::tick);
     }
@@ -69,14 +71,16 @@ final class SimulatedMirrorHost {
         }
     }
 
-    /** Keeps three copies, and replaces those of dead hosts. */
+    /** Keeps the wanted copies, replaces those of dead hosts, and adds one for a stalled standby. */
     CopyPlan plan() {
         Stream<String> others = view.alive().stream()
-                .sorted(Comparator.comparing(host -> view.entry().copyOn(host).isEmpty()));
+                .sorted(Comparator.<String, Boolean>comparing(
+                                host -> view.entry().copyOn(host).isEmpty())
+                        .thenComparing(host -> !view.entry().inSyncHosts().contains(host)));
         List<String> hosts = Stream.concat(Stream.of(view.owner(), view.target(), name), others)
                 .filter(Objects::nonNull)
                 .distinct()
-                .limit(3)
+                .limit(world.wantedCopies + Math.min(1, view.entry().stalled().size()))
                 .toList();
         // A real plan also keeps an absent host for a while.
         return new CopyPlan(
@@ -259,6 +263,7 @@ final class SimulatedMirrorHost {
         try {
             MirrorStandby core = new MirrorStandby(hello, copy.record, copy, next -> copy.record = next, pipe::send);
             pipe.onMessage = message -> apply(core, pipe, copy, message);
+            fault.attach(pipe);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

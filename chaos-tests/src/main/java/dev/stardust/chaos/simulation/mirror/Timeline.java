@@ -10,6 +10,10 @@ final class Timeline {
     private record Event(long atMs, long sequence, Runnable action) {}
 
     final Random random;
+
+    /** Whether no message takes seconds, so that each long wait has a planted cause. */
+    boolean prompt;
+
     private final Queue<Event> events =
             new PriorityQueue<>(Comparator.comparingLong(Event::atMs).thenComparingLong(Event::sequence));
     private long nowMs;
@@ -29,7 +33,7 @@ final class Timeline {
 
     /** Returns a delay that is usually short, and sometimes takes seconds. */
     long delayMs() {
-        return random.nextInt(random.nextInt(150) == 0 ? 3_000 : 12);
+        return random.nextInt(!prompt && random.nextInt(150) == 0 ? 3_000 : 12);
     }
 
     void step() {

@@ -17,6 +17,10 @@ final class Follower {
         LIVE
     }
 
+    /** The start of a wait that has not begun. */
+    static final long NEVER = Long.MAX_VALUE;
+
+    final StallBackoff backoff = new StallBackoff();
     Copy copy;
     Phase phase = Phase.OFFLINE;
 
@@ -43,8 +47,16 @@ final class Follower {
     /** When the standby last responded, or began to owe a response. */
     long progressMs;
 
-    /** When the standby stopped being live. */
+    /** When the standby had last caught up. */
     long behindSinceMs;
+
+    /** Since when the oldest unconfirmed flush has waited for this standby, over any number of connections. */
+    long blocksFlushSinceMs = NEVER;
+
+    /** When the standby's backlog filled the window. That wait ends once it has released {@link #unblocksAtBytes}. */
+    long blocksWritesSinceMs = NEVER;
+
+    long unblocksAtBytes;
 
     long reconnectMs;
     int failures;
@@ -82,8 +94,14 @@ final class Follower {
         return sentBytes - releasedBytes;
     }
 
+    /** Whether the guest has waited this long for the standby. */
+    boolean hasBlocked(long durationMs, long nowMs) {
+        return Math.min(blocksFlushSinceMs, blocksWritesSinceMs) <= nowMs - durationMs;
+    }
+
     void reset(long nowMs) {
-        behindSinceMs = isLive() ? progressMs : behindSinceMs;
+        behindSinceMs = hasCaughtUp() ? progressMs : behindSinceMs;
+        blocksWritesSinceMs = NEVER;
         progressMs = nowMs;
         phase = Phase.OFFLINE;
         regions = null;

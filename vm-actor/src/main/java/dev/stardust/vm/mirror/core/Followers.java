@@ -26,6 +26,9 @@ import java.util.function.Predicate;
 final class Followers {
     private static final RetryPolicy RECONNECT = RetryPolicy.everyMs(20).doublingTo(Duration.ofSeconds(1));
 
+    /** A connection that ends after the guest has waited this long for it counts as a stall. */
+    private static final long NOTICEABLE_MS = 1_000;
+
     private final List<Follower> all = new ArrayList<>();
     private final MirrorPrimary.Effects effects;
     private final RegionLayout layout;
@@ -68,7 +71,10 @@ final class Followers {
                     .filter(known -> known.copy.id().equals(copy.id()))
                     .findFirst()
                     .orElseGet(() -> new Follower(copy, effects.nowMs()));
-            if (follower.counts() && !copy.inSync() && !follower.hasCaughtUp()) {
+            if (follower.copy.inSync() && !copy.inSync()) {
+                disconnect(follower); // Flushes would still wait for a slow standby that has caught up.
+                follower.backoff.count(effects.nowMs());
+            } else if (follower.joining && !copy.inSync() && !follower.hasCaughtUp()) {
                 disconnect(follower); // Its next greeting says that it is no longer in sync.
             }
             follower.copy = copy;
@@ -88,6 +94,9 @@ final class Followers {
     void disconnect(Follower follower) {
         if (follower.phase != Phase.OFFLINE) {
             effects.disconnect(follower.link);
+            if (!follower.copy.inSync() && follower.hasBlocked(NOTICEABLE_MS, effects.nowMs())) {
+                follower.backoff.count(effects.nowMs());
+            }
             follower.failures = follower.hasCaughtUp() ? 0 : Math.min(follower.failures + 1, Integer.SIZE);
             follower.reconnectMs =
                     effects.nowMs() + RECONNECT.delay(follower.failures + 1L).toMillis();
@@ -109,6 +118,11 @@ final class Followers {
             follower.progressMs = effects.nowMs();
         }
         follower.sentBytes += MirrorMessage.weightOf(message);
+        if (follower.backlogBytes() > layout.windowBytes() - layout.messageBytes()
+                && follower.blocksWritesSinceMs == Follower.NEVER) {
+            follower.blocksWritesSinceMs = effects.nowMs();
+            follower.unblocksAtBytes = follower.releasedBytes + layout.windowBytes() / 2;
+        }
         if (message instanceof Flush
                 || message instanceof Compare
                 || message instanceof Survey
@@ -123,6 +137,9 @@ final class Followers {
         follower.progressMs = effects.nowMs();
         if (message instanceof Released released) {
             follower.releasedBytes = released.bytes();
+            if (follower.releasedBytes >= follower.unblocksAtBytes) {
+                follower.blocksWritesSinceMs = Follower.NEVER;
+            }
             return;
         }
         follower.unanswered--;

@@ -20,8 +20,10 @@ import dev.stardust.vm.mirror.MirrorMessage.Zero;
 import dev.stardust.vm.mirror.RegionLayout;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.TreeMap;
 import java.util.function.Predicate;
 
 /**
@@ -38,6 +40,9 @@ public final class MirrorPrimary {
 
     /** An idle standby is pinged after this time, so that both ends notice a dead connection. */
     private static final long PING_MS = 2_000;
+
+    /** A source may send any number of flushes. */
+    private static final int MOST_TIMED_FLUSHES = 1_024;
 
     /** The primary's environment. No method blocks for the network or calls back into the primary. */
     public interface Effects {
@@ -77,7 +82,10 @@ public final class MirrorPrimary {
 
     private long flushId;
     private long confirmedId = -1;
-    private long flushWaitsSinceMs;
+
+    /** When the unconfirmed flushes arrived, by id. */
+    private final NavigableMap<Long, Long> flushArrivalsMs = new TreeMap<>();
+
     private long receivedBytes;
     private long releasedBytes;
     private boolean failed;
@@ -115,7 +123,6 @@ public final class MirrorPrimary {
         this.effects = effects;
         followers = new Followers(effects, layout, source.sizeBytes());
         flushId = source.flush();
-        flushWaitsSinceMs = effects.nowMs();
         checkpointMs = effects.nowMs();
         mismatch = entry.mismatch();
         follow(entry);
@@ -165,10 +172,10 @@ public final class MirrorPrimary {
     }
 
     private void onFlush(Flush flush) {
-        if (confirmedId >= flushId) {
-            flushWaitsSinceMs = effects.nowMs();
-        }
         flushId = Math.max(flushId, flush.id());
+        if (flushId > confirmedId && flushArrivalsMs.size() < MOST_TIMED_FLUSHES) {
+            flushArrivalsMs.putIfAbsent(flushId, effects.nowMs());
+        }
         if (flush.checkpoint()) {
             cleaning = cleaning == Cleaning.REQUESTED ? Cleaning.SYNCING : Cleaning.IDLE;
             checkpointId = flushId;
@@ -233,9 +240,11 @@ public final class MirrorPrimary {
         for (Follower follower : followers.all()) {
             long silentMs = nowMs - follower.progressMs;
             if (follower.phase == Follower.Phase.OFFLINE) {
-                if (nowMs >= follower.reconnectMs && !failed && plan.alive().contains(follower.copy.host())) {
+                if (mayConnect(follower, nowMs)) {
                     followers.connect(follower, hello(follower));
                 }
+            } else if (!follower.copy.inSync() && stallsNeedlessly(follower)) {
+                followers.disconnect(follower); // An in-sync standby stays connected until its removal has committed.
             } else if (followers.isAwaited(follower)) {
                 boolean dispensable = follower.getsWrites() && isDispensable(follower, Follower::isConnected);
                 if (silentMs >= (dispensable || follower.phase == Follower.Phase.GREETING ? STALL_MS : SILENCE_MS)) {
@@ -248,6 +257,33 @@ public final class MirrorPrimary {
         advance();
         clean(nowMs);
         proposeChange();
+    }
+
+    private boolean mayConnect(Follower follower, long nowMs) {
+        boolean distrusted =
+                !follower.copy.inSync() && follower.backoff.isActive(nowMs) && isDispensable(follower, this::keepsPace);
+        return nowMs >= follower.reconnectMs && !failed && isAlive(follower) && !distrusted;
+    }
+
+    private boolean isAlive(Follower follower) {
+        return plan.alive().contains(follower.copy.host());
+    }
+
+    /** Responses alone prove nothing: a standby may respond slowly, or fail each write and connect again. */
+    private boolean stalls(Follower follower) {
+        return follower.hasBlocked(STALL_MS, effects.nowMs());
+    }
+
+    private boolean keepsPace(Follower follower) {
+        return follower.hasCaughtUp() && !stalls(follower);
+    }
+
+    private boolean stallsNeedlessly(Follower follower) {
+        return stalls(follower) && isDispensable(follower, this::keepsPace);
+    }
+
+    private boolean isAway(Follower follower) {
+        return !follower.isConnected() && (!isAlive(follower) || effects.nowMs() - follower.behindSinceMs >= STALL_MS);
     }
 
     private Hello hello(Follower follower) {
@@ -289,23 +325,39 @@ public final class MirrorPrimary {
         advanceScrub();
     }
 
-    /** A standby that has caught up takes part in flushes, so that it has every acknowledged write when it is added. */
     private void confirm() {
         long id = flushId;
         int inSync = 1;
         for (Follower follower : followers.all()) {
-            if (follower.copy.inSync()) {
-                inSync++;
-                id = Math.min(id, follower.syncedGeneration == entry.generation() ? follower.syncedId : -1);
-            } else if (follower.hasCaughtUp() || follower.joining) {
-                id = Math.min(id, follower.syncedId);
-            }
+            inSync += follower.copy.inSync() ? 1 : 0;
+            id = Math.min(id, confirmable(follower));
         }
-        if (id > confirmedId && inSync >= entry.minCopies() && !failed) {
+        boolean confirms = id > confirmedId && inSync >= entry.minCopies() && !failed;
+        if (confirms) {
             confirmedId = id;
-            flushWaitsSinceMs = effects.nowMs();
+            flushArrivalsMs.headMap(id, true).clear();
             effects.toSource(new Synced(id, entry.generation()));
         }
+        for (Follower follower : followers.all()) {
+            if (confirmedId >= flushId || confirmable(follower) > confirmedId) {
+                follower.blocksFlushSinceMs = Follower.NEVER;
+            } else if (follower.blocksFlushSinceMs == Follower.NEVER || (confirms && flushArrivalsMs.isEmpty())) {
+                follower.blocksFlushSinceMs = effects.nowMs();
+            } else if (confirms) {
+                // The next flush has already waited behind the confirmed one.
+                follower.blocksFlushSinceMs = Math.max(
+                        follower.blocksFlushSinceMs,
+                        flushArrivalsMs.firstEntry().getValue());
+            }
+        }
+    }
+
+    /** A standby that has caught up takes part in flushes, so that it has every acknowledged write when it is added. */
+    private long confirmable(Follower follower) {
+        if (follower.copy.inSync()) {
+            return follower.syncedGeneration == entry.generation() ? follower.syncedId : -1;
+        }
+        return follower.hasCaughtUp() || follower.joining ? follower.syncedId : Long.MAX_VALUE;
     }
 
     private void voidCheckpoint() {
@@ -341,6 +393,7 @@ public final class MirrorPrimary {
             if (!followers.every(follower -> !follower.joining || follower.isLive())
                     || !next.copies().equals(entry.copies())
                     || next.minCopies() != entry.minCopies()
+                    || !next.stalled().equals(entry.stalled())
                     || !Objects.equals(next.mismatch(), entry.mismatch())) {
                 proposal = next;
                 effects.propose(entry, next);
@@ -368,7 +421,29 @@ public final class MirrorPrimary {
             copies.set(copies.indexOf(copy), new Copy(copy.id(), copy.host(), nextState(follower)));
         }
         List<Copy> planned = plan.applyTo(copies, entry.primary(), effects::newCopyId);
-        return entry.with(plan.minimumFor(entry, planned), planned, mismatch);
+        List<String> stalled = followers.all().stream()
+                .filter(follower -> follower.copy.inSync() && planned.contains(follower.copy) && isStalled(follower))
+                .map(follower -> follower.copy.host())
+                .toList();
+        return entry.with(plan.minimumFor(entry, planned), planned, mismatch).withStalled(stalled);
+    }
+
+    /** A standby that keeps stalling stays listed in between, so that another host has the time to get a copy. */
+    private boolean isStalled(Follower follower) {
+        if (!isAlive(follower)) {
+            return false;
+        }
+        long nowMs = effects.nowMs();
+        boolean listed = entry.stalled().contains(follower.copy.host());
+        if (!stalls(follower) && !isAway(follower)) {
+            return listed && (!follower.hasCaughtUp() || follower.backoff.isActive(nowMs));
+        }
+        if (listed) {
+            follower.backoff.extend(nowMs);
+        } else {
+            follower.backoff.count(nowMs);
+        }
+        return true;
     }
 
     /** The last standby stays in sync while it is away, because it can still replace the primary. */
@@ -378,15 +453,8 @@ public final class MirrorPrimary {
                     ? State.IN_SYNC
                     : follower.copy.state();
         }
-        long nowMs = effects.nowMs();
-        boolean late = !follower.isLive() && nowMs - follower.behindSinceMs >= STALL_MS;
-        boolean leaves = follower.isConnected()
-                ? late
-                        && confirmedId < flushId
-                        && nowMs - flushWaitsSinceMs >= STALL_MS
-                        && isDispensable(follower, Follower::isLive)
-                : (late || !plan.alive().contains(follower.copy.host()))
-                        && isDispensable(follower, Follower::isConnected);
+        boolean leaves =
+                stallsNeedlessly(follower) || (isAway(follower) && isDispensable(follower, Follower::isConnected));
         return leaves ? State.STALE : State.IN_SYNC;
     }
 

@@ -309,6 +309,7 @@ final class MirrorRole {
         return scrubs.get() > 0
                 || !own.record().id().equals(entry.primary())
                 || plan.changes(entry)
+                || !entry.stalled().isEmpty()
                 || entry.copies().stream()
                         .anyMatch(copy -> !copy.inSync() && plan.alive().contains(copy.host()));
     }

@@ -286,6 +286,10 @@ final class PrimarySession implements MirrorPrimary.Effects {
                 context.host().report(name, "its copy on " + hostName(copy.host()) + state);
             }
         }
+        next.stalled().stream().filter(host -> !from.stalled().contains(host)).forEach(host -> context.host()
+                .report(
+                        name,
+                        "its flushes wait for its copy on " + hostName(host) + ": check that host's disk and network"));
         if (next.mismatch() != null && !Objects.equals(from.mismatch(), next.mismatch())) {
             context.host().report(name, next.mismatch() + ", and all are kept: see 'stardust cluster check'");
         }

@@ -1,0 +1,45 @@
+package dev.stardust.ops.metrics;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.stardust.cluster.membership.HostAddress;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.MirrorEntry;
+import dev.stardust.vm.catalog.MirrorEntry.Copy;
+import dev.stardust.vm.catalog.MirrorEntry.State;
+import dev.stardust.vm.catalog.Picture;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import org.junit.jupiter.api.Test;
+
+class MemberGaugesTest {
+    private static MirrorEntry mirror(State standby) {
+        return MirrorEntry.of(0, 1, "1", "a")
+                .startingWith(2, List.of(new Copy("1", "a", State.IN_SYNC), new Copy("2", "b", standby)));
+    }
+
+    @Test
+    void aStandbyThatIsStaleOrBlocksFlushesDegradesItsDisk() {
+        Picture picture = Picture.EMPTY.with(List.of(
+                Kind.MIRRORS.put("fine", mirror(State.IN_SYNC)),
+                Kind.MIRRORS.put("new", mirror(State.NEW)),
+                Kind.MIRRORS.put("stale", mirror(State.STALE)),
+                Kind.MIRRORS.put("blocked", mirror(State.IN_SYNC).withStalled(List.of("b")))));
+        for (String host : List.of("a", "b")) {
+            HostAddress address = HostAddress.ofPortBase("127.0.0.1", 7700);
+            picture = picture.with(List.of(
+                    Kind.HOSTS.put(host, new HostEntry(host, address, 1024, 2, null, false, 2)),
+                    Kind.ALIVE.put(host, "boot")));
+        }
+        Samples out = new Samples();
+
+        MemberGauges.replicatedDisks(picture, out);
+
+        assertEquals(
+                Map.of("healthy", 1.0, "syncing", 1.0, "degraded", 2.0, "single", 0.0, "unavailable", 0.0),
+                out.all().stream()
+                        .collect(Collectors.toMap(sample -> sample.labels().get(1), Samples.Sample::value)));
+    }
+}
