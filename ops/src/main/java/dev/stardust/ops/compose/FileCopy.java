@@ -3,6 +3,7 @@ package dev.stardust.ops.compose;
 import dev.stardust.vm.spec.NodeParser;
 import java.util.Collection;
 import java.util.List;
+import java.util.stream.Stream;
 
 /**
  * Records where a stored copy came from, so that a later start can report that the copy is outdated.
@@ -27,14 +28,16 @@ public record FileCopy(String secret, String path, String source) {
         if (!file.contains(FIELD)) {
             return List.of();
         }
-        return Value.of(NodeParser.parse("revision.yaml", file))
-                .get(FIELD)
+        return listedIn(Value.of(NodeParser.parse("revision.yaml", file))).toList();
+    }
+
+    private static Stream<FileCopy> listedIn(Value file) {
+        return file.get(FIELD)
                 .children()
                 .map(copy -> new FileCopy(
                         copy.get("secret").string(""),
                         copy.get("path").string(""),
-                        copy.get("source").string("")))
-                .toList();
+                        copy.get("source").string("")));
     }
 
     /** Whether a secret's name is that of a copied bind mount. Uploaded projects and version 0.4 record no sources. */
@@ -42,16 +45,28 @@ public record FileCopy(String secret, String path, String source) {
         return secret.matches("[a-z0-9-]+\\.[a-z0-9-]+\\.file\\..*-[0-9a-f]{4}");
     }
 
+    /** Adds the copies of a newer file, some of whose entries the result has. A reader takes the first match. */
+    static void merge(Value result, Value newer) {
+        if (newer.has(FIELD) && result != newer) {
+            result.put(
+                    FIELD,
+                    result.newList(Stream.of(newer, result)
+                            .flatMap(FileCopy::listedIn)
+                            .distinct()
+                            .map(copy -> copy.in(result))
+                            .toList()));
+        }
+    }
+
     static void storeIn(Value file, Collection<FileCopy> copies) {
         if (!copies.isEmpty()) {
             file.put(
                     FIELD,
-                    file.newList(copies.stream()
-                            .map(copy -> file.newMap()
-                                    .put("secret", copy.secret)
-                                    .put("path", copy.path)
-                                    .put("source", copy.source))
-                            .toList()));
+                    file.newList(copies.stream().map(copy -> copy.in(file)).toList()));
         }
+    }
+
+    private Value in(Value file) {
+        return file.newMap().put("secret", secret).put("path", path).put("source", source);
     }
 }

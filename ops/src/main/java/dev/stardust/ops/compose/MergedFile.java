@@ -49,6 +49,7 @@ public record MergedFile(String text, Set<String> taken) {
                         .forEach(open::add);
             }
         }
+        FileCopy.merge(result, newer);
         return new MergedFile(
                 result.put("vms", result.newList(List.copyOf(all.values()))).yaml(), taken);
     }

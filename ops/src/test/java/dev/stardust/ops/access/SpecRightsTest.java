@@ -68,6 +68,7 @@ class SpecRightsTest {
             boot.kernel boot.initrd boot.modules.path workload.secrets extras.folders.folder hypervisor extras.devices
             networks.bridge networks.mac networks.ports. networks.cluster.ports.
             extras.volumes.name workload.stored.secret networks.cluster.networks
+            extras.folders.file extras.folders.nolock
             extras.shares.volume extras.shares.server extras.fileServer
             """;
 

@@ -172,6 +172,18 @@ final class MountsTest {
     }
 
     @Test
+    void aPartialDeployRemembersTheSourcesOfAllCopies() {
+        String older = translate("volumes: ['./d/file:/x:ro']", "").text();
+        String newer = translate("", "volumes: ['./d/in:/x:ro']").text();
+
+        assertEquals(
+                2,
+                FileCopy.rememberedIn(MergedFile.of("new.yaml", newer, "old.yaml", older, Set.of("b"))
+                                .text())
+                        .size());
+    }
+
+    @Test
     void aWritableFileNamesTheRemediesForItsPin() {
         Translation translation = translate("volumes: ['./d/file:/x']", "volumes: ['./d/in:/x:ro']");
 

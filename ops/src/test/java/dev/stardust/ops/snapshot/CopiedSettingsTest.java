@@ -95,7 +95,7 @@ class CopiedSettingsTest {
             .extras(Extras.builder()
                     .devices(Map.of("rng", BooleanNode.TRUE))
                     .volumes(List.of(new VolumeMount("data", "/data", false, 64, ID, null, true, true, true)))
-                    .folders(List.of(new FolderMount("/srv", "/srv", true)))
+                    .folders(List.of(new FolderMount("/srv", "/srv", true, true, true)))
                     .persistentMemory(new PersistentMemory(16, 64, 8, true, 60, true, null))
                     .shape(Shape.builder()
                             .maxCpus(4)
@@ -246,6 +246,8 @@ class CopiedSettingsTest {
             entry("spec.boot.kernel", "shown as a description of the kernel"),
             entry("rules.pruneReplicas", "it concerns the other VMs of the entry"),
             entry("rules.startup.entry", "the VM's name begins with it"),
+            entry("spec.extras.folders.file", "the path on the host shows it"),
+            entry("spec.extras.folders.nolock", "it matters only when another VM starts"),
             entry("spec.extras.volumes.populate", "it matters only while the volume is empty"),
             entry("spec.linux", "the image decides it, and 'image inspect' shows it"),
             entry("spec.extras.volumes.sizeMib", "the volume has the current size, and 'volume ls' shows it"),

@@ -11,10 +11,10 @@ import java.util.regex.Pattern;
  * @param path the mount point in the guest, absolute and normalized
  * @param readOnly whether the guest may only read it
  * @param file true if it is a regular file, otherwise null
- * @param locks false if the guest's programs need no file locks there, so that other VMs may write too; otherwise null
+ * @param nolock true if the guest's programs need no file locks there, so that other VMs may write too; otherwise null
  */
 @JsonInclude(JsonInclude.Include.NON_NULL)
-public record FolderMount(String folder, String path, boolean readOnly, Boolean file, Boolean locks) {
+public record FolderMount(String folder, String path, boolean readOnly, Boolean file, Boolean nolock) {
     private static final Pattern TEXT = Pattern.compile("/[^\\p{Cntrl}]{0,1023}");
 
     /** Creates the mount of a directory that needs locks. */
@@ -23,12 +23,12 @@ public record FolderMount(String folder, String path, boolean readOnly, Boolean 
     }
 
     public FolderMount asReadOnly() {
-        return new FolderMount(folder, path, true, file, locks);
+        return new FolderMount(folder, path, true, file, nolock);
     }
 
     /** Whether the mount must be the only writer, because the locks of a guest do not reach other kernels. */
     public boolean needsLocks() {
-        return !readOnly && locks == null;
+        return !readOnly && nolock == null;
     }
 
     /** Whether two kernels cannot have these mounts at once. Compares only the paths; the host also follows links. */
@@ -40,7 +40,7 @@ public record FolderMount(String folder, String path, boolean readOnly, Boolean 
 
     /** Whether the mount has a setting that version 0.4 lacks. */
     public boolean needsSafeDefaults() {
-        return file != null || locks != null || path.startsWith("/run/");
+        return file != null || nolock != null || path.startsWith("/run/");
     }
 
     /** Returns an error message for an invalid mount point, or an empty string. Unlike a volume, it can lie in /run. */

@@ -71,7 +71,7 @@ record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders, List<S
                 path(fields, FolderMount::wrongPath),
                 fields.flag("readOnly", false),
                 fields.text("type", "directory", TYPE, "directory or file").equals("file") ? true : null,
-                fields.flag("locks", true) ? null : false);
+                fields.flag("locks", true) ? null : true);
         fields.finish();
         return mount;
     }

@@ -50,8 +50,8 @@ final class ServiceFormatTest {
                 new FolderMount("/a", "/b", false));
         assertGolden(
                 """
-                {"folder":"/a","path":"/b","readOnly":false,"file":true,"locks":false}""",
-                new FolderMount("/a", "/b", false, true, false));
+                {"folder":"/a","path":"/b","readOnly":false,"file":true,"nolock":true}""",
+                new FolderMount("/a", "/b", false, true, true));
         assertGolden(
                 """
                 {"path":"/b","mode":420,"uid":1,"gid":2,"keptIn":"/v","readOnly":true}""",

@@ -52,7 +52,7 @@ final class FolderLocksTest {
         }
         start("sibling", writing("data2"));
         start("reader", writing("data").asReadOnly());
-        start("uploads", new FolderMount(host.resolve("data").toString(), "/m", false, null, false));
+        start("uploads", new FolderMount(host.resolve("data").toString(), "/m", false, null, true));
         locks.release("a");
         start("b", writing("link"));
     }
