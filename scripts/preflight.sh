@@ -179,6 +179,7 @@ packages_for() { # needs...
         want /usr/bin/python3 python3
         want tcpdump
         want rsync
+        want sqlite3
         want gpg
         want gpg-agent
         ;;

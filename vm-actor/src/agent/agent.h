@@ -114,6 +114,7 @@ enum {
     OP_MOUNT_FILE,
     OP_MOUNT_SHARED,
     OP_BOOT,
+    OP_WAL_REFUSAL,
 };
 
 /* A stream that the host has opened. Its number is unrelated to its index in the table. */

@@ -10,6 +10,7 @@
 #include "identity.h"
 #include "modules.h"
 #include "mounts.h"
+#include "nfs/wal.h"
 #include "persistent/persistent.h"
 #include "resolver.h"
 #include "root.h"
@@ -81,6 +82,7 @@ static bool boot_beside(char **arguments, char **variables) {
     } else {
         cmdline_read(proc);
         take_name();
+        wal_guard_start(proc);
         snprintf(number, sizeof number, "%d", proc);
         leave_agent(program, number);
         close(proc);
@@ -168,6 +170,7 @@ static bool boot_own(char **arguments, char **variables) {
         return false;
     }
     take_name();
+    wal_guard_start(-1);
     const char *init = cmdline_word("stardust.init");
     bool other = init != NULL && *init == '/';
     if (!other) {

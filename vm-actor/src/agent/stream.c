@@ -2,6 +2,7 @@
 #include "agent.h"
 #include "hotplug/job.h"
 #include "little.h"
+#include "nfs/wal.h"
 #include "parking.h"
 #include "sharing/sharing.h"
 #include "workload.h"
@@ -67,6 +68,7 @@ void stream_close(struct stream *stream) {
 void streams_close(void) {
     jobs_cancel();
     sharing_cancel();
+    wal_refusals_cancel();
     for (size_t i = 0; i < MAX_STREAMS; i++) {
         if (!streams[i].parked) {
             stream_close(&streams[i]);

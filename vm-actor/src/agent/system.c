@@ -11,6 +11,7 @@
 #include "identity.h"
 #include "network.h"
 #include "nfs/nfs.h"
+#include "nfs/wal.h"
 #include "parking.h"
 #include "persistent/persistent.h"
 #include "poll.h"
@@ -279,6 +280,9 @@ void call(const struct frame *frame) {
         break;
     case OP_MOUNT_SHARED:
         nfs_mount(frame);
+        break;
+    case OP_WAL_REFUSAL:
+        wal_refusals_call(frame);
         break;
     case OP_PUT_FILE:
         files_put(frame);

@@ -1,6 +1,7 @@
 /* Mounts a shared volume. The work runs in a child, because every access waits while the server is down. */
 #define _GNU_SOURCE
 #include "nfs.h"
+#include "wal.h"
 
 #include "../folders.h"
 #include "../hotplug/job.h"
@@ -44,12 +45,12 @@ static bool answers(const char *server) {
     return good;
 }
 
-static void mount_export(const char *server, const char *export, const char *path, unsigned long flags) {
+static void mount_export(const char *server, const char *export, const char *path) {
     char source[PATH_MAX + INET_ADDRSTRLEN];
     char options[sizeof OPTIONS + INET_ADDRSTRLEN];
     snprintf(source, sizeof source, "%s:%s", server, export);
     snprintf(options, sizeof options, OPTIONS, server);
-    while (!answers(server) || mount(source, path, "nfs4", MS_NODEV | flags, options) < 0) {
+    while (!answers(server) || mount(source, path, "nfs4", MS_NODEV, options) < 0) {
         if (errno == ENODEV || errno == EPROTONOSUPPORT) {
             job_exit(ENODEV, "the guest's kernel has no client for NFS 4.2 (nfsv4). Use a kernel that has it, with its modules");
         }
@@ -71,7 +72,7 @@ static void prepare(const char *server, const char *export, const char *path, bo
     if (covered < 0 || fstat(covered, &status) < 0) {
         job_exit(errno, "cannot open the mount point: %s", strerror(errno));
     }
-    mount_export(server, "/", path, 0);
+    mount_export(server, "/", path);
     snprintf(file, sizeof file, "%s%s", path, export);
     bool good = folders_make(file);
     if (good && populates && (volume_is_empty(file) || populate_is_unfinished(file))) {
@@ -102,7 +103,7 @@ static bool mount_file(const char *server, const char *export, const char *path,
     if (mkdtemp(root) == NULL) {
         job_exit(errno, "cannot create a directory in /dev: %s", strerror(errno));
     }
-    mount_export(server, "/", root, 0);
+    mount_export(server, "/", root);
     snprintf(file, sizeof file, "%s%s", root, export);
     bool is_file = lstat(file, &status) == 0 && S_ISREG(status.st_mode);
     bool failed = is_file && !folders_bind_file(file, path, read_only);
@@ -140,7 +141,13 @@ static void mount_shared(const struct frame *frame) {
     if (populates || subpath != NULL) {
         prepare(server, export, path, populates);
     }
-    mount_export(server, export, path, number_field(frame, T_CODE, 0) != 0 ? MS_RDONLY : 0);
+    mount_export(server, export, path);
+    /* Mounted read-only at once, it would not share its page cache with the VM's other mounts. SQLite's WAL mode needs that. */
+    if (number_field(frame, T_CODE, 0) != 0 && mount(NULL, path, NULL, MS_REMOUNT | MS_BIND | MS_NODEV | MS_RDONLY, NULL) < 0) {
+        int error = errno;
+        umount2(path, MNT_DETACH);
+        job_exit(error, "cannot make the mount read-only: %s", strerror(error));
+    }
 }
 
 static void remember(const struct frame *frame) {
@@ -158,6 +165,10 @@ void nfs_mount(const struct frame *frame) {
     free(path);
     if (known) {
         send_frame(F_DONE, frame->stream, NULL, 0);
+    } else if (wal_guard_is_wanted() && !wal_is_guarded()) {
+        fail(frame->stream, ENOSYS,
+            "the guest's kernel cannot protect SQLite databases from other VMs. Use Linux 5.6 or later with seccomp and fanotify, or set"
+            " 'cmdline: stardust.wal=unguarded'");
     } else {
         job_start(frame, mount_shared, remember);
     }

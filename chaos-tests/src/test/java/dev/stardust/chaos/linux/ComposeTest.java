@@ -77,7 +77,7 @@ class ComposeTest {
     private static final String SHARING =
             """
             name: share
-            x-idle: &idle {image: busybox, mem_limit: 64m, command: sleep 9999, stop_grace_period: 0s, restart: always}
+            x-idle: &idle {image: sqlite, mem_limit: 64m, command: sleep 9999, stop_grace_period: 0s, restart: always}
             services:
               writer: {<<: *idle, volumes: ["./media:/media:z"], env_file: many.env, ulimits: {memlock: -1}, sysctls: [net.core.somaxconn=777]}
               reader: {<<: *idle, volumes: ["./media/public:/public:ro"], network_mode: none}
@@ -170,6 +170,7 @@ class ComposeTest {
                 IntStream.range(0, 1_000)
                         .mapToObj(i -> "OPTION_" + i + "=value " + i)
                         .toList());
+        Sqlite.loadImage(user);
         write(SHARING);
         assertTrue(run("plan").ok().out().contains("--binds volumes"));
         assertContains(run("deploy", "--binds", "volumes"), 0, "into volume share-bind.media");
@@ -180,9 +181,17 @@ class ComposeTest {
                 user.shell(
                         "share-writer",
                         "echo $OPTION_999 $(ulimit -l; cat /proc/sys/net/core/somaxconn /proc/sys/vm/max_map_count)"));
+        Sqlite writer = Sqlite.connect(user, "share-writer", "/media/public/db");
+        assertEquals("wal\n", writer.run("pragma journal_mode=wal; create table t(a); insert into t values(1);"));
         user.out("migrate share-bind-media-" + Sha256.of("share-bind.media").substring(0, 6) + "-nfs");
-        user.shell("share-writer", "echo after >/media/public/new; nslookup -type=a outsider 127.0.0.11");
+        user.shell("share-writer", "echo after >/media/public/new; busybox nslookup -type=a outsider 127.0.0.11");
         assertEquals("before\nafter\n", user.shell("share-reader", "cat /public/old /public/new"));
+        Sqlite reader = Sqlite.connect(user, "share-reader", "/public/db");
+        reader.assertRefused("VM share-writer");
+        writer.insertAndCheck(2);
+        writer.disconnect();
+        reader.assertRows(2);
+        assertTrue(user.shell("share-reader", "touch /public/new 2>&1; true").contains("Read-only file system"));
         String server = user.shell("share-reader", "grep nfs4 /proc/mounts | cut -d: -f1")
                 .strip();
         assertEquals(
@@ -191,7 +200,8 @@ class ComposeTest {
                         .code());
         assertEquals(
                 0,
-                cli.run("exec", "share-reader", "nc", "-w", "5", server, "2049").code());
+                cli.run("exec", "share-reader", "busybox", "nc", "-w", "5", server, "2049")
+                        .code());
 
         String plan = run("plan").ok().out();
         assertTrue(plan.contains("inotify") && !plan.contains("restart ") && !plan.contains("pins"), plan);

@@ -44,6 +44,19 @@ class DeploymentCloneSoakTest {
               command: [busybox, nc, -ll, -p, "80", -e, busybox, cat, /pages/index]
             """;
 
+    private static final String DATABASE =
+            """
+            name: db
+            network: db
+            prefix: true
+            vms:
+            - name: a
+              image: sqlite
+              volumes: [{name: state, path: /data, shared: true}, {name: state, path: /readonly, shared: true, readOnly: true}]
+              command: [/bin/sleep, "9999"]
+            - {name: b, image: sqlite, volumes: [{name: state, path: /data, shared: true}], command: [/bin/sleep, "9999"]}
+            """;
+
     private NetworkHosts hosts;
     private Operator user;
 
@@ -143,6 +156,70 @@ class DeploymentCloneSoakTest {
                 bank.audit();
             }
         }
+    }
+
+    @Test
+    void oneVmAtATimeUsesAWalDatabaseThroughMovesAndFailures() throws Exception {
+        Sqlite a = deployDatabase();
+        Sqlite b = Sqlite.connect(user, "db-b", "/data/db");
+        b.assertRefused("VM db-a");
+
+        user.out("migrate db-a");
+        b.assertRefused("VM db-a");
+        a.insertAndCheck(2);
+        Sqlite secondProcess = Sqlite.connect(user, "db-a", "/readonly/db");
+        secondProcess.assertRows(2);
+        a.insertAndCheck(3);
+        secondProcess.assertRows(3);
+        secondProcess.disconnect();
+
+        user.out("kill db-state-nfs");
+        user.out("start db-state-nfs");
+        b.assertRefused("VM db-a");
+        a.insertAndCheck(4);
+
+        // The paused VM misses its lease, and must not commit to a database that another VM has taken over.
+        user.out("pause db-a");
+        b.awaitRows(4);
+        b.insertAndCheck(5);
+        user.out("unpause db-a");
+        assertTrue(a.run("insert into t values(0);").contains("disk I/O error"));
+        a.disconnect();
+        b.insertAndCheck(6);
+        a = Sqlite.connect(user, "db-a", "/data/db");
+        a.assertRefused("VM db-b");
+
+        user.out("kill db-b");
+        a.awaitRows(6);
+        a.insertAndCheck(7);
+    }
+
+    @Test
+    void aWalDatabaseKeepsItsVmInSnapshotsAndSleepingClones() throws Exception {
+        Sqlite a = deployDatabase();
+        Sqlite b = Sqlite.connect(user, "db-b", "/data/db");
+        String snapshot = user.out("deployment snapshot db").strip();
+        a.insertAndCheck(2);
+        user.out("deployment restore db " + snapshot + " --forget");
+        b.assertRefused("VM db-a");
+        a.insertAndCheck(2);
+
+        user.out("deployment clone db pr --idle-timeout 10s");
+        for (String vm : List.of("pr-a", "pr-b", "pr-state-nfs")) {
+            user.await("/vms/" + vm, "state", "sleeping");
+        }
+        b.inClone("pr-b").assertRefused("another VM");
+        a.inClone("pr-a").insertAndCheck(3);
+        a.assertRows(2);
+    }
+
+    private Sqlite deployDatabase() throws Exception {
+        Sqlite.loadImage(user);
+        user.with("deploy", DATABASE).ok();
+        Sqlite holder = Sqlite.connect(user, "db-a", "/data/db");
+        assertEquals("wal\n", holder.run("pragma journal_mode=wal; create table t(a);"));
+        holder.insertAndCheck(1);
+        return holder;
     }
 
     @Test

@@ -32,8 +32,9 @@ public final class StorageNotes {
     public List<String> limits() {
         return vms.stream()
                 .flatMap(vm -> vm.extras().shares().stream())
-                .map(share -> "volume " + share.volume() + " is shared through the VM " + share.server()
-                        + ". File locks work between VMs, but Unix sockets, inotify and SQLite's WAL mode do not")
+                .map(
+                        share -> "volume " + share.volume() + " is shared through the VM " + share.server()
+                                + ". File locks work between VMs, but Unix sockets and inotify do not. SQLite's WAL mode works for one VM at a time")
                 .distinct()
                 .toList();
     }

@@ -13,6 +13,7 @@ import dev.stardust.vm.actor.VmRecord;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.agent.WalRefusal;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ClusterSetting;
 import dev.stardust.vm.catalog.ContainerRules;
@@ -237,6 +238,17 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
     public void healthChanged(String vm, GuestView guest) {
         boolean failing = guest.health().equals(GuestStatus.UNHEALTHY);
         events.addForVm(vm, catalog.now().idOf(vm), guest.health() + (failing ? ": " + guest.whyUnhealthy() : ""));
+    }
+
+    @Override
+    public void walRefused(String vm, WalRefusal refusal) {
+        Picture now = catalog.now();
+        events.addForVm(
+                vm,
+                now.idOf(vm),
+                refusal.describe(now.all(Kind.VMS).values().stream()
+                        .filter(peer -> peer.deployment().equals(deploymentOf(vm)))
+                        .map(VmEntry::spec)));
     }
 
     @Override

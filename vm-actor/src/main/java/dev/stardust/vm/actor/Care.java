@@ -1,6 +1,7 @@
 package dev.stardust.vm.actor;
 
 import dev.stardust.hypervisor.kvm.CpuFeatureSet;
+import dev.stardust.vm.agent.WalRefusal;
 import dev.stardust.vm.catalog.GcStats;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VolumeEntry;
@@ -106,6 +107,9 @@ public interface Care {
 
     /** Called when a guest has become unhealthy, or has recovered. Internal: not part of the supported API. */
     default void healthChanged(String vm, GuestView guest) {}
+
+    /** Called when a guest has refused a process a SQLite database on a shared volume. */
+    default void walRefused(String vm, WalRefusal refusal) {}
 
     /** Records a garbage collection in a VM's guest. */
     default CompletionStage<Void> collected(String vm, GcStats.Run run) {

@@ -5,12 +5,14 @@ import dev.stardust.vm.agent.AgentException;
 import dev.stardust.vm.agent.Execution;
 import dev.stardust.vm.agent.GuestAgent;
 import dev.stardust.vm.agent.GuestCommand;
+import dev.stardust.vm.agent.WalRefusal;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.spec.Workload;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -65,6 +67,12 @@ final class Guest {
         agent = null;
         check = null;
         workloadKnown = false;
+    }
+
+    void followWalRefusals(Consumer<WalRefusal> listener) {
+        if (!spec.extras().shares().isEmpty()) {
+            WalRefusal.follow(agent, listener);
+        }
     }
 
     CompletionStage<Void> startWorkload(GuestSecrets secrets) {

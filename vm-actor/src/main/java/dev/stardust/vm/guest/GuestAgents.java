@@ -8,6 +8,7 @@ import dev.stardust.vm.agent.ExitStatus;
 import dev.stardust.vm.agent.GuestAgent;
 import dev.stardust.vm.agent.GuestCommand;
 import dev.stardust.vm.agent.OutputListener;
+import dev.stardust.vm.agent.WalRefusal;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.driver.Capability;
@@ -54,6 +55,8 @@ public final class GuestAgents {
 
         /** The VM's main command has exited or could not be started. */
         void commandEnded(String vm, String reason, int code);
+
+        default void walRefused(String vm, WalRefusal refusal) {}
     }
 
     /** Gets the chance to cache a guest's boot. */
@@ -435,6 +438,7 @@ public final class GuestAgents {
 
     private List<AgentSupervisor.Step> prepared(Guest guest, Throwable failure) {
         if (failure == null) {
+            guest.followWalRefusals(refusal -> loop.execute(() -> listener.walRefused(guest.vm, refusal)));
             return guest.supervisor.prepared(now());
         }
         // If the connection was lost, the next connection repeats the setup.

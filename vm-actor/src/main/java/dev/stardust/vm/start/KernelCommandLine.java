@@ -1,6 +1,7 @@
 package dev.stardust.vm.start;
 
 import dev.stardust.hypervisor.machine.MachineLayout;
+import dev.stardust.vm.agent.WalRefusal;
 import dev.stardust.vm.catalog.ImageLinux;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.persistence.PersistentDevice;
@@ -59,6 +60,9 @@ public final class KernelCommandLine {
         words.append("console=ttyS0 quiet loglevel=1 panic=-1");
         add(agent, HOST, host);
         add(agent, "stardust.id=", id);
+        if (!spec.extras().shares().isEmpty()) {
+            add(agent, "stardust.wal=", Long.toString(WalRefusal.claimNumber(spec)));
+        }
         if (linux.initrd() != null) {
             add(words, "rdinit=", "/stardust-agent");
             add(words, "root=", linux.root());

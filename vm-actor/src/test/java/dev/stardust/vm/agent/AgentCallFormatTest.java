@@ -18,6 +18,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -124,6 +125,32 @@ final class AgentCallFormatTest {
                     "0300" + "01000000" + "61" + "1600" + "01000000" + "07" + "1300" + "08000000" + "2100000000000000");
             reply(guest, 70, 1, "");
             await(booting);
+        }
+    }
+
+    @Test
+    void aWalRefusalHasItsGoldenBytes(@TempDir Path folder) throws Exception {
+        UnixDomainSocketAddress address = UnixDomainSocketAddress.of(folder.resolve("agent.sock"));
+        try (ServerSocketChannel server =
+                        ServerSocketChannel.open(StandardProtocolFamily.UNIX).bind(address);
+                SocketChannel host = SocketChannel.open(address);
+                SocketChannel guest = server.accept()) {
+            AgentFrame.Reader sent = new AgentFrame.Reader(guest);
+            CompletionStage<GuestAgent> connecting = GuestAgent.connect(host, "web", 60_000);
+            reply(guest, 65, 0, HEX.formatHex(sent.read().payload()));
+            List<WalRefusal> reported = new CopyOnWriteArrayList<>();
+            WalRefusal.follow(await(connecting), reported::add);
+            String call = "1300" + "08000000" + "2200000000000000";
+            for (int stream = 1; stream <= 2; stream++) {
+                expect(sent, 5, stream, call);
+                reply(
+                        guest,
+                        70,
+                        stream,
+                        "0a00" + "02000000" + "2f64" + "1000" + "01000000" + "01" + "1800" + "01000000" + "07");
+            }
+            expect(sent, 5, 3, call);
+            assertEquals(List.of(new WalRefusal("/d", 1, 7)), reported, "a repeated refusal is reported once");
         }
     }
 

@@ -12,6 +12,7 @@ import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.actor.lifecycle.ShutDownGuest;
 import dev.stardust.vm.actor.lifecycle.VmCommand;
+import dev.stardust.vm.agent.WalRefusal;
 import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.guest.GuestAddresses;
 import dev.stardust.vm.guest.GuestAgents;
@@ -41,6 +42,8 @@ final class GuestTracker {
     private record StatusChanged(String vm, GuestView view) implements Event {}
 
     private record CommandEnded(String vm, String reason, int code) implements Event {}
+
+    private record WalRefused(String vm, WalRefusal refusal) implements Event {}
 
     /** A signal that a client sent to a VM's main command. */
     private record Signal(int number, String client, long sentNs) {}
@@ -94,6 +97,11 @@ final class GuestTracker {
             public void commandEnded(String vm, String reason, int code) {
                 self.tell(new CommandEnded(vm, reason, code));
             }
+
+            @Override
+            public void walRefused(String vm, WalRefusal refusal) {
+                self.tell(new WalRefused(vm, refusal));
+            }
         });
     }
 
@@ -109,6 +117,8 @@ final class GuestTracker {
             VmEvent event = new VmEvent.CommandEnded(ended.reason() + recentSignal(ended.vm()), ended.code());
             commandEnds.put(ended.vm(), event);
             applyOnceDelivered(ended.vm(), event);
+        } else if (news instanceof WalRefused refused) {
+            host.care().walRefused(refused.vm(), refused.refusal());
         } else if (news instanceof ExitDelivered seenOff) {
             if (commandEnds.get(seenOff.vm()) == seenOff.event()) {
                 vms.accept(seenOff.vm(), new VmCommand.Apply(seenOff.event(), reply -> {}));
