@@ -12,7 +12,7 @@ library "$1/qemu/preload.so" qemu/*.c memory/*.c
 library "$1/worker/libarrive.so" memory/*.c
 library "$1/network/flows.so" network/*.c
 shim=$1/container/stardust-shim
-if [ ! -e "$shim" ] || [ -n "$(find container agent/handles.? memory/replace.h -type f -newer "$shim")" ]; then
+if [ ! -e "$shim" ] || [ -n "$(find container agent/handles.? memory/replace.h network/link_local.h -type f -newer "$shim")" ]; then
   mkdir -p "$(dirname "$shim")"
   ${CC:-gcc} -Os -s -static -pthread -Wall -Wextra -Werror -fstack-protector-strong -o "$shim" container/*.c agent/handles.c
 fi

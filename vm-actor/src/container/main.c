@@ -38,6 +38,8 @@ static void parse(void) {
             container.layers[add(&container.layer_count)] = next();
         } else if (strcmp(kind, "cgroup") == 0) {
             container.cgroups[add(&container.cgroup_count)] = next();
+        } else if (strcmp(kind, "link-local") == 0) {
+            container.link_local = next();
         } else if (strcmp(kind, "disk") == 0) {
             struct disk *disk = &container.disks[add(&container.disk_count)];
             disk->serial = next();
@@ -144,7 +146,7 @@ int main(int count, char **values) {
             if (container.interfaces[i].veth) {
                 network_move(&container.interfaces[i], i, init);
             } else {
-                relays[relay_count++] = network_connect(&container.interfaces[i], i, init);
+                relays[relay_count++] = network_connect(&container.interfaces[i], i, init, container.link_local);
             }
         }
         write_all(setup[0], "", 1);

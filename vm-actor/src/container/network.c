@@ -1,6 +1,8 @@
 /* Connects a container to the tap, the veth or the passt socket that the node has prepared, as it does for a VM. */
 #include "shim.h"
 
+#include "../network/link_local.h"
+
 #include <endian.h>
 #include <net/if.h>
 #include <linux/if_tun.h>
@@ -19,13 +21,14 @@ enum { FRAME_BYTES = 68 << 10, BUSY_MS = 5000 };
 struct relay {
     int from, to;
     bool from_passt, to_passt;
+    const char *link_local;
 };
 
 static void *relay_frames(void *argument) {
     const struct relay *relay = argument;
     struct {
         uint32_t length;
-        char bytes[FRAME_BYTES];
+        uint8_t bytes[FRAME_BYTES];
     } frame;
     while (true) {
         ssize_t length = -1;
@@ -41,7 +44,9 @@ static void *relay_frames(void *argument) {
         frame.length = htobe32(length);
         /* A frame that cannot be delivered is dropped, for example while the interface is down. */
         if (length > 0 && relay->to_passt) {
-            write_all(relay->to, &frame, sizeof frame.length + length);
+            if (link_local_admits_frame(relay->link_local, frame.bytes, length)) {
+                write_all(relay->to, &frame, sizeof frame.length + length);
+            }
         } else if (length > 0) {
             write_all(relay->to, frame.bytes, length);
         }
@@ -119,7 +124,7 @@ void network_move(const struct interface *interface, int index, pid_t init) {
     close(kernel);
 }
 
-pid_t network_connect(const struct interface *interface, int index, pid_t init) {
+pid_t network_connect(const struct interface *interface, int index, pid_t init, const char *link_local) {
     pid_t shim = getpid();
     int outer = interface->passt ? connect_to(interface->backend) : open_tap(interface->backend, true);
     int host = namespace_of(shim);
@@ -127,7 +132,7 @@ pid_t network_connect(const struct interface *interface, int index, pid_t init) 
     int inner = create_interface(interface, text("eth%d", index));
     pid_t relay = must(fork(), "start a network relay");
     if (relay == 0) {
-        struct relay in = {outer, inner, interface->passt, false}, out = {inner, outer, false, interface->passt};
+        struct relay in = {outer, inner, interface->passt, false, NULL}, out = {inner, outer, false, interface->passt, link_local};
         pthread_t thread;
         become_helper("stardust-net", inner, outer);
         prctl(PR_SET_PDEATHSIG, SIGKILL);

@@ -62,6 +62,7 @@ struct interface {
 
 struct container {
     const char *sockets, *agent, *resize2fs;
+    const char *link_local; /* see link_local.h */
     const char *layers[MAX_ITEMS]; /* topmost first */
     const char *cgroups[MAX_ITEMS];
     struct disk disks[MAX_ITEMS]; /* the root disk first */
@@ -132,7 +133,7 @@ int users_mapping(uid_t first);
 /* --- network.c --- */
 
 /* Creates an interface in the network namespace of `init`, and returns the process that relays its frames. */
-pid_t network_connect(const struct interface *interface, int index, pid_t init);
+pid_t network_connect(const struct interface *interface, int index, pid_t init, const char *link_local);
 /* Moves a veth into the container, which then needs no relay. */
 void network_move(const struct interface *interface, int index, pid_t init);
 

@@ -14,7 +14,8 @@
  * - QEMU offers all its memory to KSM. That is ignored, and only with STARDUST_MERGE is the RAM mergeable. KSM merges only private
  *   pages, so RAM without a base is then anonymous memory, which the worker treats like a clone's.
  * - QEMU's user network lets a guest reach the host's loopback address, where the node listens, through the gateway address. All
- *   such connections and packets are blocked, except DNS queries.
+ *   such connections and packets are blocked, except DNS queries. So are those to link-local addresses, except the ones
+ *   in STARDUST_LINK_LOCAL_EXCEPTIONS.
  * - QEMU does not expose its dirty page log. The library sends the worker a userfaultfd, so that the kernel can track writes
  *   (WriteWatch).
  * - QEMU keeps the kernel and initrd mapped for a reset that never happens. Their pages are released once the guest has loaded them.
@@ -27,6 +28,7 @@
 #include "../memory/arrive.h"
 #include "../memory/replace.h"
 #include "../memory/window.h"
+#include "../network/link_local.h"
 
 #include <arpa/inet.h>
 #include <dlfcn.h>
@@ -305,33 +307,30 @@ int __open_2(const char *path, int flags) { return open_by("open", path, flags, 
 
 int __open64_2(const char *path, int flags) { return open_by("open64", path, flags, 0); }
 
-static int is_loopback(uint32_t address) {
-  return address == INADDR_ANY || address >> 24 == IN_LOOPBACKNET;
+static bool admits_ipv4(uint32_t address, unsigned port, bool is_datagram) {
+  if (address == INADDR_ANY || address >> 24 == IN_LOOPBACKNET) return is_datagram && port == DOMAIN;
+  return link_local_admits(getenv("STARDUST_LINK_LOCAL_EXCEPTIONS"), address, port);
 }
 
-/* Whether an address refers to the host itself. */
-static int is_host(const struct sockaddr *to, socklen_t length, int *port) {
+static bool admits(const struct sockaddr *to, socklen_t length, bool is_datagram) {
   if (to && to->sa_family == AF_INET && length >= sizeof(struct sockaddr_in)) {
     const struct sockaddr_in *in = (const struct sockaddr_in *)to;
-    *port = ntohs(in->sin_port);
-    return is_loopback(ntohl(in->sin_addr.s_addr));
+    return admits_ipv4(ntohl(in->sin_addr.s_addr), ntohs(in->sin_port), is_datagram);
   }
   if (to && to->sa_family == AF_INET6 && length >= sizeof(struct sockaddr_in6)) {
     const struct sockaddr_in6 *in = (const struct sockaddr_in6 *)to;
-    *port = ntohs(in->sin6_port);
+    unsigned port = ntohs(in->sin6_port);
     if (IN6_IS_ADDR_V4MAPPED(&in->sin6_addr) || IN6_IS_ADDR_V4COMPAT(&in->sin6_addr)) {
-      uint32_t four;
-      memcpy(&four, in->sin6_addr.s6_addr + 12, sizeof four);
-      return is_loopback(ntohl(four));
+      return admits_ipv4(ntohl(in->sin6_addr.s6_addr32[3]), port, is_datagram);
     }
-    return IN6_IS_ADDR_LOOPBACK(&in->sin6_addr) || IN6_IS_ADDR_UNSPECIFIED(&in->sin6_addr);
+    if (IN6_IS_ADDR_LOOPBACK(&in->sin6_addr) || IN6_IS_ADDR_UNSPECIFIED(&in->sin6_addr)) return is_datagram && port == DOMAIN;
+    return !IN6_IS_ADDR_LINKLOCAL(&in->sin6_addr);
   }
-  return 0;
+  return true;
 }
 
 int connect(int fd, const struct sockaddr *to, socklen_t length) {
-  int port = 0;
-  if (is_host(to, length, &port)) {
+  if (!admits(to, length, false)) {
     errno = ECONNREFUSED;
     return -1;
   }
@@ -339,8 +338,7 @@ int connect(int fd, const struct sockaddr *to, socklen_t length) {
 }
 
 ssize_t sendto(int fd, const void *bytes, size_t count, int flags, const struct sockaddr *to, socklen_t length) {
-  int port = 0;
-  if (is_host(to, length, &port) && port != DOMAIN) {
+  if (!admits(to, length, true)) {
     errno = ECONNREFUSED;
     return -1;
   }

@@ -8,6 +8,7 @@ import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.cluster.stream.AeronDriver;
 import dev.stardust.cluster.stream.StreamTransport;
 import dev.stardust.hypervisor.libc.Sockets;
+import dev.stardust.vm.network.LinkLocal;
 import dev.stardust.vm.qemu.Accelerator;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
@@ -116,7 +117,8 @@ final class TestHost implements AutoCloseable {
                 WorkerSettings.DEFAULT_MAX_MACHINES,
                 Duration.ofSeconds(LIMIT_S),
                 Duration.ofSeconds(LIMIT_S),
-                true);
+                true,
+                LinkLocal.BLOCKED);
         workers = await(Workers.open(settings, new WorkersListener() {
             @Override
             public void machineChanged(MachineInfo machine) {}

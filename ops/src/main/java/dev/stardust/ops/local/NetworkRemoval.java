@@ -6,6 +6,7 @@ import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.member.NodeNetwork;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.network.HostNetwork;
+import dev.stardust.vm.network.LinkLocal;
 import dev.stardust.vm.overlay.Routers;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -45,7 +46,7 @@ public final class NetworkRemoval {
     }
 
     private static boolean hasGuestNetworks(String hostId, Path data, int portBase) {
-        try (HostNetwork network = NodeNetwork.open(hostId, data, portBase, false)) {
+        try (HostNetwork network = NodeNetwork.open(hostId, data, portBase, false, LinkLocal.BLOCKED)) {
             return !network.isEmpty();
         } catch (IOException | UncheckedIOException unreadable) {
             return false;
@@ -54,7 +55,7 @@ public final class NetworkRemoval {
 
     private static void remove(String hostId, Path data, int portBase) throws IOException {
         if (hasGuestNetworks(hostId, data, portBase)) {
-            try (HostNetwork network = NodeNetwork.open(hostId, data, portBase, false)) {
+            try (HostNetwork network = NodeNetwork.open(hostId, data, portBase, false, LinkLocal.BLOCKED)) {
                 network.recover(Set.of());
             }
         }

@@ -2,6 +2,7 @@ package dev.stardust.ops.member;
 
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.network.HostNetwork;
+import dev.stardust.vm.network.LinkLocal;
 import dev.stardust.vm.network.NetworkSettings;
 import dev.stardust.vm.network.ProcessRunner;
 import java.io.IOException;
@@ -17,7 +18,8 @@ public final class NodeNetwork {
      *
      * @param passt whether new guests use passt instead of the bridge
      */
-    public static HostNetwork open(String hostId, Path data, int portBase, boolean passt) throws IOException {
+    public static HostNetwork open(String hostId, Path data, int portBase, boolean passt, LinkLocal linkLocal)
+            throws IOException {
         String bridge = bridge(data, portBase);
         return new HostNetwork(
                 new NetworkSettings(
@@ -27,7 +29,8 @@ public final class NodeNetwork {
                         passt ? DataLayout.passt(data) : null,
                         bridge,
                         null,
-                        true),
+                        true,
+                        linkLocal),
                 new ProcessRunner());
     }
 

@@ -10,6 +10,7 @@ import dev.stardust.hypervisor.libc.HostFacts;
 import dev.stardust.migration.core.MigrationLimits;
 import dev.stardust.ops.launch.NodeAddressFile;
 import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.network.LinkLocal;
 import dev.stardust.vm.qemu.Accelerator;
 import dev.stardust.vm.spec.Hypervisor;
 import java.io.IOException;
@@ -49,6 +50,7 @@ import java.util.stream.Stream;
  * @param insecure whether a new cluster uses plain text, and other machines may connect without TLS
  * @param storage the storage options that are set, by flag; internal
  * @param bandwidthMibs the limit for sending migrations, replicas and backups together, in MiB/s; 0 for none
+ * @param linkLocal the link-local addresses that guests on NAT may reach
  */
 public record Settings(
         Path data,
@@ -72,7 +74,8 @@ public record Settings(
         int copyMibs,
         boolean insecure,
         Map<String, String> storage,
-        int bandwidthMibs) {
+        int bandwidthMibs,
+        LinkLocal linkLocal) {
     private static final Set<String> STORAGE_FLAGS = Set.of(
             "--l4-url",
             "--master-key-file",
@@ -98,6 +101,7 @@ public record Settings(
             "--insecure",
             "--confine",
             "--nat",
+            "--allow-link-local",
             "--downtime-limit-ms",
             "--shared-memory-mib",
             "--hypervisor",
@@ -136,53 +140,6 @@ public record Settings(
         if (hypervisor == Hypervisor.QEMU && accelerator == Accelerator.KVM) {
             throw usage("--hypervisor qemu disables /dev/kvm, but --accel kvm needs it: leave out one of them");
         }
-    }
-
-    /** Creates settings without storage options and without a bandwidth budget. */
-    public Settings(
-            Path data,
-            String name,
-            String bind,
-            int portBase,
-            int memoryMib,
-            Path tokenFile,
-            boolean confine,
-            Nat nat,
-            int downtimeLimitMs,
-            int sharedMemoryMib,
-            Hypervisor hypervisor,
-            Accelerator accelerator,
-            Registries registries,
-            int zstdLevel,
-            int mtu,
-            boolean fastBoot,
-            boolean trustedOnly,
-            long lazyFromBytes,
-            int copyMibs,
-            boolean insecure) {
-        this(
-                data,
-                name,
-                bind,
-                portBase,
-                memoryMib,
-                tokenFile,
-                confine,
-                nat,
-                downtimeLimitMs,
-                sharedMemoryMib,
-                hypervisor,
-                accelerator,
-                registries,
-                zstdLevel,
-                mtu,
-                fastBoot,
-                trustedOnly,
-                lazyFromBytes,
-                copyMibs,
-                insecure,
-                Map.of(),
-                0);
     }
 
     /** Reads the settings. Throws a {@link ClusterException} for an invalid value. */
@@ -256,7 +213,8 @@ public record Settings(
                 number("--copy-mibs", value(flags, environment, file, "--copy-mibs", "64")),
                 insecure,
                 Map.copyOf(storage),
-                bandwidth(value(flags, environment, file, "--bandwidth-mibs", "off")));
+                bandwidth(value(flags, environment, file, "--bandwidth-mibs", "off")),
+                linkLocal(value(flags, environment, file, "--allow-link-local", "")));
     }
 
     /** Returns the fields that {@code node.yaml} may set: every flag except {@code --data}. */
@@ -305,6 +263,15 @@ public record Settings(
             throw usage("--bandwidth-mibs must be off or a number of at least 1, not '" + text + "'");
         }
         return Integer.parseInt(text);
+    }
+
+    private static LinkLocal linkLocal(String text) {
+        try {
+            return LinkLocal.parse(text);
+        } catch (IllegalArgumentException e) {
+            throw usage(
+                    "--allow-link-local takes link-local addresses or ranges, separated by commas: " + e.getMessage());
+        }
     }
 
     private static int level(String text) {

@@ -138,7 +138,8 @@ final class VmRuntime {
                 hostId,
                 settings.data(),
                 member.address().httpPort(),
-                settings.nat().isPasst()));
+                settings.nat().isPasst(),
+                settings.linkLocal()));
         Set<String> sleeping = SleepImage.sleeping(data);
         sleeping.forEach(vm -> network.relays().gate(vm).close());
         network.recover(Stream.concat(running.stream(), sleeping.stream()).collect(Collectors.toSet()));
@@ -303,7 +304,8 @@ final class VmRuntime {
                                         Installation.archiveOptions(Installation.Jvm.WORKER).stream(),
                                         !needsJavaAes() ? Stream.empty() : WorkerSettings.SEALING_JAVA_OPTIONS.stream())
                                 .toList())
-                .confined(settings.confine());
+                .confined(settings.confine())
+                .allowing(settings.linkLocal());
     }
 
     private boolean needsJavaAes() {

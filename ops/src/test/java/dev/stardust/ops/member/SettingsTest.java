@@ -57,6 +57,15 @@ final class SettingsTest {
         assertTrue(parse(Map.of()).confine());
         assertTrue(parse(Map.of()).fastBoot());
         assertFalse(parse(Map.of(), "--fast-boot", "off").fastBoot());
+        assertEquals("", parse(Map.of()).linkLocal().encode());
+        assertEquals(
+                "169.254.7.0/24:0",
+                parse(Map.of(), "--allow-link-local", "169.254.7.0/24")
+                        .linkLocal()
+                        .encode());
+        assertTrue(refused("--allow-link-local", "10.0.0.1")
+                .getMessage()
+                .contains("'10.0.0.1' is not within 169.254.0.0/16"));
         assertFalse(parse(Map.of()).trustedOnly());
         assertTrue(parse(Map.of(), "--trusted-only", "on").trustedOnly());
         assertFalse(parse(Map.of(), "--confine", "off").confine());

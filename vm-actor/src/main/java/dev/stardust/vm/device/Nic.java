@@ -10,6 +10,7 @@ import dev.stardust.hypervisor.virtio.net.NetDevice;
 import dev.stardust.hypervisor.virtio.net.NetSettings;
 import dev.stardust.hypervisor.virtio.net.PasstBackend;
 import dev.stardust.hypervisor.virtio.net.TapBackend;
+import dev.stardust.vm.network.LinkLocal;
 import dev.stardust.vm.network.PortForward;
 import dev.stardust.vm.qemu.QemuPart;
 import java.util.HexFormat;
@@ -90,7 +91,8 @@ public record Nic(
                 ? RateLimit.NONE
                 : new RateLimit(Rate.perSecond(limitMbits * BYTES_PER_MBIT), Rate.UNLIMITED);
         NetSettings settings = new NetSettings(HexFormat.ofDelimiter(":").parseHex(mac), mtu, limit, limit);
-        NetBackend host = socket == null ? TapBackend.open(tap) : PasstBackend.connect(socket);
+        NetBackend host =
+                socket == null ? TapBackend.open(tap) : PasstBackend.connect(socket, LinkLocal.inherited()::admits);
         try {
             return new DevicePart(name(index), new NetDevice(host, settings));
         } catch (RuntimeException e) {

@@ -303,6 +303,11 @@ public final class HostNetwork implements AutoCloseable {
         return relays;
     }
 
+    /** Returns the link-local addresses that a guest on NAT may reach now. */
+    public LinkLocal linkLocal() {
+        return settings.linkLocal().withNameServers();
+    }
+
     /** Whether passt provides NAT, instead of a bridge. */
     public boolean usesPasst() {
         return settings.passtFolder() != null;

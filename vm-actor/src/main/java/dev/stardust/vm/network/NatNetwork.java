@@ -91,7 +91,13 @@ final class NatNetwork {
     void installRules(Subnet subnet, List<GuestNic> nics) {
         runner.run(
                 List.of("nft", "-f", "-"),
-                NatRules.install(settings.bridge(), subnet, nics, relays, relays::isPublished));
+                NatRules.install(
+                        settings.bridge(),
+                        subnet,
+                        settings.linkLocal().withNameServers(),
+                        nics,
+                        relays,
+                        relays::isPublished));
     }
 
     /** Fails before anything is created if the host lacks nftables. */

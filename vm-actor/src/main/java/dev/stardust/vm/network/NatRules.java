@@ -2,10 +2,11 @@ package dev.stardust.vm.network;
 
 import java.util.List;
 import java.util.function.BiPredicate;
+import java.util.stream.Collectors;
 
 /**
  * Generates the {@code nft -f} script that atomically replaces a node's NAT table. Guests can reach whatever the host
- * can reach, masqueraded as the host. The host can reach all guests, and other machines can reach only published ports.
+ * can reach, masqueraded as the host, apart from {@link LinkLocal} addresses. The host can reach all guests, and other machines can reach only published ports.
  */
 final class NatRules {
     private NatRules() {}
@@ -18,6 +19,7 @@ final class NatRules {
     static String install(
             String bridge,
             Subnet subnet,
+            LinkLocal linkLocal,
             List<GuestNic> nics,
             HostPorts relays,
             BiPredicate<GuestNic, PortForward> published) {
@@ -25,7 +27,7 @@ final class NatRules {
         return remove(bridge)
                 + """
                 table ip %s {
-                  chain from_outside {
+                %s  chain from_outside {
                     type nat hook prerouting priority dstnat; policy accept;
                 %s  }
                   chain from_host {
@@ -49,6 +51,7 @@ final class NatRules {
                 """
                         .formatted(
                                 table(bridge),
+                                linkLocal(bridge, linkLocal),
                                 ports,
                                 ports,
                                 subnet,
@@ -61,6 +64,23 @@ final class NatRules {
                                 bridge,
                                 bridge,
                                 bridge);
+    }
+
+    /** Filters before routing and DNAT, because the host may own such an address or redirect it to a local service. */
+    private static String linkLocal(String bridge, LinkLocal linkLocal) {
+        String exceptions = linkLocal.allowed().stream()
+                .map(one -> "    ip daddr " + one.range()
+                        + (one.port() == 0 ? "" : " meta l4proto { tcp, udp } th dport " + one.port()) + " accept\n")
+                .collect(Collectors.joining());
+        return """
+                  chain link_local {
+                    type filter hook prerouting priority mangle; policy accept;
+                    iifname != "%s" accept
+                    ct direction reply accept
+                %s    ip daddr %s reject with icmp type admin-prohibited
+                  }
+                """
+                .formatted(bridge, exceptions, LinkLocal.RANGE);
     }
 
     private static String ports(List<GuestNic> nics, HostPorts relays, BiPredicate<GuestNic, PortForward> published) {

@@ -14,9 +14,17 @@ import java.util.Optional;
  * @param subnet the NAT subnet, or null for the first of 10.213.0.0/20, 10.213.16.0/20 and so on that the host has
  *     no route to
  * @param dhcp whether guests get their addresses by DHCP; otherwise the guest must set them
+ * @param linkLocal the link-local addresses that the administrator allows
  */
 public record NetworkSettings(
-        String nodeId, Path stateFile, Path runFolder, Path passtFolder, String bridge, Subnet subnet, boolean dhcp) {
+        String nodeId,
+        Path stateFile,
+        Path runFolder,
+        Path passtFolder,
+        String bridge,
+        Subnet subnet,
+        boolean dhcp,
+        LinkLocal linkLocal) {
     /** The default name of the NAT bridge. */
     public static final String DEFAULT_BRIDGE = "sdbr0";
 

@@ -8,6 +8,7 @@ import dev.stardust.vm.network.ClusterInterface;
 import dev.stardust.vm.network.Dnsmasq;
 import dev.stardust.vm.network.NetworkException;
 import dev.stardust.vm.network.PidFile;
+import dev.stardust.vm.network.ResolvConf;
 import dev.stardust.vm.overlay.dns.NameServer;
 import dev.stardust.vm.overlay.dns.NameServerFiles;
 import dev.stardust.vm.overlay.dns.Zone;
@@ -108,7 +109,7 @@ final class RouterServices {
                         names.directory().toString(),
                         names.namespace().name(),
                         text(subnet.gateway()),
-                        System.getProperty("stardust.resolv.conf", "/etc/resolv.conf"),
+                        ResolvConf.path().toString(),
                         NameServer.DOCKER_ADDRESS,
                         Zone.VERSION)
                 .redirectInput(new File("/dev/null"))

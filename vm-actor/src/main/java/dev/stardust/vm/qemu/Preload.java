@@ -3,6 +3,7 @@ package dev.stardust.vm.qemu;
 import dev.stardust.chunk.arrival.ArrivingFile;
 import dev.stardust.vm.driver.DaxWindow;
 import dev.stardust.vm.network.FlowLimit;
+import dev.stardust.vm.network.LinkLocal;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -48,6 +49,7 @@ final class Preload {
         Map<String, String> environment =
                 new HashMap<>(Map.of("LD_PRELOAD", "./" + LIBRARY + ":./" + FlowLimit.LIBRARY));
         environment.put(FlowLimit.TABLE_SIZE, Long.toString(FlowLimit.tableSize()));
+        environment.put(LinkLocal.VARIABLE, LinkLocal.inherited().encode());
         if (base != null) {
             environment.put("STARDUST_BASE", base.toString());
         }

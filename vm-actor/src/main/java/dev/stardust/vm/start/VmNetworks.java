@@ -12,6 +12,7 @@ import dev.stardust.vm.network.BusyPorts;
 import dev.stardust.vm.network.ClusterInterface;
 import dev.stardust.vm.network.GuestNic;
 import dev.stardust.vm.network.HostNetwork;
+import dev.stardust.vm.network.LinkLocal;
 import dev.stardust.vm.overlay.ClusterNetwork;
 import dev.stardust.vm.spec.Shape;
 import java.io.IOException;
@@ -66,6 +67,10 @@ public final class VmNetworks {
     /** Keeps the NAT bridge and its taps for a while, so that the next short-lived machine can reuse them. */
     public void linger() {
         network.linger();
+    }
+
+    public LinkLocal linkLocal() {
+        return network.linkLocal();
     }
 
     private static boolean isUserNetwork(ResolvedSpec.Nic nic, DriverProfile driver) {

@@ -63,6 +63,7 @@ final class SlotObserver implements WorkerHandle.Observer {
         workers.noteBuilds();
         slot.retired |= slot.found
                 && (!workers.build.equals(hello.build())
+                        || !WorkerProcess.hasCurrentLinkLocal(workers.settings, worker.folder())
                         || lostRamDirectory(worker.folder())
                         || predatesTier(worker.folder()));
         slot.ready.complete(null);

@@ -7,14 +7,18 @@ import dev.stardust.hypervisor.libc.JvmOptions;
 import dev.stardust.hypervisor.libc.OwnerOnly;
 import dev.stardust.hypervisor.sandbox.Confinement;
 import dev.stardust.vm.network.FlowLimit;
+import dev.stardust.vm.network.LinkLocal;
 import dev.stardust.vm.process.RunsIn;
 import dev.stardust.vm.qemu.Programs;
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.RandomAccessFile;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -59,6 +63,11 @@ final class WorkerProcess {
             // A malloc arena per thread would waste memory, and there is little contention.
             builder.environment().put("MALLOC_ARENA_MAX", "2");
             builder.environment().put(FlowLimit.TABLE_SIZE, Long.toString(FlowLimit.tableSize()));
+            String linkLocal = settings.linkLocal().withNameServers().encode();
+            builder.environment().put(LinkLocal.VARIABLE, linkLocal);
+            if (!linkLocal.isEmpty()) {
+                Files.writeString(linkLocalFile(folder), linkLocal);
+            }
             return settings.confined() && HostSystem.IS_LINUX
                     ? Confinement.run(WorkerFiles.of(settings, folder, use), builder::start)
                     : builder.start();
@@ -69,6 +78,24 @@ final class WorkerProcess {
                             + e.getMessage(),
                     e);
         }
+    }
+
+    /** Whether the worker lets guests reach the same link-local addresses as a new worker would. */
+    static boolean hasCurrentLinkLocal(WorkerSettings settings, Path folder) {
+        byte[] current = settings.linkLocal().withNameServers().encode().getBytes(StandardCharsets.US_ASCII);
+        Path file = linkLocalFile(folder);
+        if (!Files.isRegularFile(file, LinkOption.NOFOLLOW_LINKS)) {
+            return current.length == 0;
+        }
+        try (InputStream in = Files.newInputStream(file, LinkOption.NOFOLLOW_LINKS)) {
+            return Arrays.equals(current, in.readNBytes(current.length + 1));
+        } catch (IOException e) {
+            return false;
+        }
+    }
+
+    private static Path linkLocalFile(Path folder) {
+        return folder.resolve("link-local");
     }
 
     private static List<String> command(WorkerSettings settings, Path folder, WorkerUse use) throws IOException {

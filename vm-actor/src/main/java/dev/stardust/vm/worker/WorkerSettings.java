@@ -4,6 +4,7 @@ import static dev.stardust.vm.process.ProcessKind.NODE;
 
 import dev.stardust.hypervisor.libc.HostFacts;
 import dev.stardust.hypervisor.libc.JvmOptions;
+import dev.stardust.vm.network.LinkLocal;
 import dev.stardust.vm.process.RunsIn;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -23,6 +24,7 @@ import java.util.stream.Stream;
  * @param startTimeout how long a new worker may take to respond
  * @param requestTimeout how long a request may take
  * @param confined whether workers are sandboxed; see {@code docs/internals/security.md}
+ * @param linkLocal the link-local addresses that the administrator allows
  */
 @RunsIn(NODE)
 public record WorkerSettings(
@@ -35,7 +37,8 @@ public record WorkerSettings(
         int maxMachines,
         Duration startTimeout,
         Duration requestTimeout,
-        boolean confined) {
+        boolean confined,
+        LinkLocal linkLocal) {
     /**
      * Each memory mapping change in a process gets slower with its number of KVM VMs; see
      * docs/internals/performance.md.
@@ -137,7 +140,8 @@ public record WorkerSettings(
                 DEFAULT_MAX_MACHINES,
                 Duration.ofSeconds(60),
                 Duration.ofSeconds(60),
-                true);
+                true,
+                LinkLocal.BLOCKED);
     }
 
     /** Returns the maximum number of VMs in a shared QEMU worker. */
@@ -157,6 +161,23 @@ public record WorkerSettings(
                 maxMachines,
                 startTimeout,
                 requestTimeout,
+                wanted,
+                linkLocal);
+    }
+
+    /** Returns a copy whose guests may reach these link-local addresses. */
+    public WorkerSettings allowing(LinkLocal wanted) {
+        return new WorkerSettings(
+                workersDir,
+                nodeId,
+                clusterUuid,
+                classPath,
+                mainClass,
+                javaOptions,
+                maxMachines,
+                startTimeout,
+                requestTimeout,
+                confined,
                 wanted);
     }
 

@@ -42,7 +42,7 @@ public final class Workers implements AutoCloseable {
     private static final long IDLE_END_MS = 2_000;
     private static final Duration HANG_CHECK_INTERVAL = Duration.ofSeconds(1);
 
-    private final WorkerSettings settings;
+    final WorkerSettings settings;
     final WorkersListener listener;
     private final WorkerLauncher launcher;
     private final SecureRandom random = new SecureRandom();

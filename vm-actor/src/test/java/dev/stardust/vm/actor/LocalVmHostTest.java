@@ -15,6 +15,7 @@ import dev.stardust.vm.actor.move.MovedData;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.ResolvedSpec.Disk;
 import dev.stardust.vm.network.HostNetwork;
+import dev.stardust.vm.network.LinkLocal;
 import dev.stardust.vm.network.NetworkSettings;
 import dev.stardust.vm.qemu.Accelerator;
 import dev.stardust.vm.qemu.QemuSupport;
@@ -44,7 +45,9 @@ class LocalVmHostTest {
                 null,
                 null,
                 new HostNetwork(
-                        new NetworkSettings("a", data.resolve("network.json"), data, null, "sdbr0", null, false), null),
+                        new NetworkSettings(
+                                "a", data.resolve("network.json"), data, null, "sdbr0", null, false, LinkLocal.BLOCKED),
+                        null),
                 new Hypervisors(KvmSupport.none("unused"), new QemuSupport(false, Accelerator.TCG, "unused")),
                 new SavedBoots(null, false),
                 Runnable::run,

@@ -52,7 +52,8 @@ class ConnectionLimitsTest {
                         null,
                         "sdbr0",
                         Subnet.parse("10.213.0.0/24"),
-                        false),
+                        false,
+                        LinkLocal.BLOCKED),
                 this::run);
     }
 

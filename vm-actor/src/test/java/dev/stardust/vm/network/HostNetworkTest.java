@@ -75,11 +75,36 @@ class HostNetworkTest {
 
     private NetworkSettings settings(String nodeId, boolean dhcp) {
         return new NetworkSettings(
-                nodeId, folder.resolve("network.json"), runFolder, null, NetworkSettings.DEFAULT_BRIDGE, null, dhcp);
+                nodeId,
+                folder.resolve("network.json"),
+                runFolder,
+                null,
+                NetworkSettings.DEFAULT_BRIDGE,
+                null,
+                dhcp,
+                LinkLocal.BLOCKED);
     }
 
     private HostNetwork network() {
         return new HostNetwork(settings("a", true), host.runner());
+    }
+
+    /** It reads the kernel's rules, and sends nothing. */
+    @Test
+    void bridgeRejectsLinkLocalAddressesAndHasNoIpv6() throws IOException {
+        Path resolvConf = folder.resolve("resolv.conf");
+        Files.writeString(resolvConf, "nameserver 169.254.0.2");
+        LinkLocal allowed = LinkLocal.parse("169.254.7.0/24").withNameServers(resolvConf);
+        new HostNetwork(
+                        new NetworkSettings(
+                                "a", folder.resolve("network.json"), runFolder, null, "sdbr0", null, false, allowed),
+                        host.runner())
+                .attach("web", 0, NicSpec.nat(), null);
+        String chain = host.run("nft list chain ip stardust_sdbr0 link_local");
+        assertTrue(
+                chain.matches("(?s).*169.254.7.0/24 accept.*169.254.0.2 .*dport 53 accept.*169.254.0.0/16 reject.*"),
+                chain);
+        assertEquals("1", host.run("sysctl -n net.ipv6.conf.sdbr0.disable_ipv6").strip());
     }
 
     /** Connects the guest with a veth pair that stands in for its tap, without an address. */
@@ -525,7 +550,8 @@ class HostNetworkTest {
     @Test
     void doesNotTakeOverAnotherNodesBridge() throws Exception {
         HostNetwork other = new HostNetwork(
-                new NetworkSettings("b", folder.resolve("b.json"), runFolder, null, "sdbr0", null, false),
+                new NetworkSettings(
+                        "b", folder.resolve("b.json"), runFolder, null, "sdbr0", null, false, LinkLocal.BLOCKED),
                 host.runner());
         other.attach("web", 0, NicSpec.nat(), null);
         String before = host.everything();
@@ -543,7 +569,8 @@ class HostNetworkTest {
         HostNetwork first = new HostNetwork(settings("a", false), host.runner());
         GuestNic one = first.attach("web", 0, NicSpec.nat(), null);
         HostNetwork second = new HostNetwork(
-                new NetworkSettings("b", folder.resolve("b.json"), runFolder, null, "sdbr1", null, false),
+                new NetworkSettings(
+                        "b", folder.resolve("b.json"), runFolder, null, "sdbr1", null, false, LinkLocal.BLOCKED),
                 host.runner());
         GuestNic two = second.attach("web", 0, NicSpec.nat(), null);
         assertEquals("10.213.0.2/20", one.address());

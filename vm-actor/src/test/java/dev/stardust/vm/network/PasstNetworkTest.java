@@ -73,7 +73,14 @@ class PasstNetworkTest {
     private HostNetwork open() {
         return new HostNetwork(
                 new NetworkSettings(
-                        "a", folder.resolve("network.json"), folder, folder.resolve("passt"), "sdbr0", null, true),
+                        "a",
+                        folder.resolve("network.json"),
+                        folder,
+                        folder.resolve("passt"),
+                        "sdbr0",
+                        null,
+                        true,
+                        LinkLocal.BLOCKED),
                 host.runner());
     }
 

@@ -30,6 +30,12 @@ class PlansTest {
                 }
                 delete table ip stardust_sdbr0
                 table ip stardust_sdbr0 {
+                  chain link_local {
+                    type filter hook prerouting priority mangle; policy accept;
+                    iifname != "sdbr0" accept
+                    ct direction reply accept
+                    ip daddr 169.254.0.0/16 reject with icmp type admin-prohibited
+                  }
                   chain from_outside {
                     type nat hook prerouting priority dstnat; policy accept;
                     ip daddr != 127.0.0.0/8 fib daddr type local tcp dport 8080 dnat to 10.213.0.2:80
@@ -57,7 +63,9 @@ class PlansTest {
         List<GuestNic> nics =
                 List.of(nic("web", 0, "10.213.0.2", new PortForward(8080, 80)), nic("db", 1, "10.213.0.3"));
         assertEquals(
-                expected, NatRules.install("sdbr0", SUBNET, nics, new HostPorts(vm -> null), (guest, port) -> true));
+                expected,
+                NatRules.install(
+                        "sdbr0", SUBNET, LinkLocal.BLOCKED, nics, new HostPorts(vm -> null), (guest, port) -> true));
     }
 
     @Test
@@ -95,8 +103,8 @@ class PlansTest {
                 new PortForward(81, 81, "192.0.2.1", null),
                 new PortForward(53, 5353, "127.0.0.1", "udp"));
         GuestNic nic = nic("web", 0, "10.213.0.2", ports.toArray(PortForward[]::new));
-        String rules =
-                NatRules.install("sdbr0", SUBNET, List.of(nic), new HostPorts(vm -> null), (guest, port) -> true);
+        String rules = NatRules.install(
+                "sdbr0", SUBNET, LinkLocal.BLOCKED, List.of(nic), new HostPorts(vm -> null), (guest, port) -> true);
         assertTrue(rules.contains("ip daddr != 127.0.0.0/8 fib daddr type local tcp dport 80 dnat to 10.213.0.2:8080"));
         assertTrue(rules.contains("ip daddr 192.0.2.1 tcp dport 81 dnat to 10.213.0.2:81"));
         assertTrue(!rules.contains("5353"), rules);

@@ -13,6 +13,7 @@ import dev.stardust.vm.device.Nic;
 import dev.stardust.vm.disk.DiskImages;
 import dev.stardust.vm.export.MoveOps;
 import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.network.LinkLocal;
 import dev.stardust.vm.qemu.Accelerator;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
@@ -88,7 +89,8 @@ class WorkerMoveTest {
                 WorkerSettings.DEFAULT_MAX_MACHINES,
                 LIMIT, // In a lab machine, a worker can take longer to start than the default allows.
                 LIMIT,
-                true);
+                true,
+                LinkLocal.BLOCKED);
         workers = await(Workers.open(settings, new WorkersListener() {
             @Override
             public void machineChanged(MachineInfo machine) {

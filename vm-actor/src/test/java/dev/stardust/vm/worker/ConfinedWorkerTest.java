@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.TextNode;
+import dev.stardust.vm.network.LinkLocal;
 import dev.stardust.vm.spec.Cpus;
 import java.io.IOException;
 import java.net.StandardProtocolFamily;
@@ -369,7 +370,8 @@ class ConfinedWorkerTest {
                 50,
                 Duration.ofSeconds(LIMIT_S),
                 Duration.ofSeconds(LIMIT_S),
-                confined);
+                confined,
+                LinkLocal.BLOCKED);
         workers = await(Workers.open(settings, new WorkersListener() {
             @Override
             public void machineChanged(MachineInfo machine) {}

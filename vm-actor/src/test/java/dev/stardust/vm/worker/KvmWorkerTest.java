@@ -39,6 +39,7 @@ import dev.stardust.vm.disk.MissedExtents;
 import dev.stardust.vm.disk.VolumeBlockBackend;
 import dev.stardust.vm.driver.DaxWindow;
 import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.network.LinkLocal;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.DiskLimit;
@@ -585,7 +586,8 @@ class KvmWorkerTest {
                 50,
                 Duration.ofSeconds(LIMIT_S),
                 Duration.ofSeconds(LIMIT_S),
-                true);
+                true,
+                LinkLocal.BLOCKED);
         return await(Workers.open(settings, new WorkersListener() {
             @Override
             public void machineChanged(MachineInfo machine) {

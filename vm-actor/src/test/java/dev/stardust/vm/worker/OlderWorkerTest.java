@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.hypervisor.machine.MachineException;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
+import dev.stardust.vm.network.LinkLocal;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import java.nio.file.Files;
@@ -61,7 +62,8 @@ class OlderWorkerTest {
                 50,
                 Duration.ofSeconds(LIMIT_S),
                 Duration.ofSeconds(LIMIT_S),
-                false);
+                false,
+                LinkLocal.BLOCKED);
         workers = await(Workers.open(settings, new WorkersListener() {
             @Override
             public void machineChanged(MachineInfo machine) {

@@ -10,6 +10,7 @@ import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.hypervisor.sandbox.Confinement;
 import dev.stardust.vm.disk.BaseExport;
 import dev.stardust.vm.disk.DiskImages;
+import dev.stardust.vm.network.LinkLocal;
 import dev.stardust.vm.qemu.Accelerator;
 import dev.stardust.vm.qemu.CountingGuest;
 import dev.stardust.vm.qemu.KernelWrites;
@@ -85,7 +86,8 @@ class QemuWorkerTest {
                 50,
                 Duration.ofSeconds(LIMIT_S),
                 Duration.ofSeconds(LIMIT_S),
-                true);
+                true,
+                LinkLocal.BLOCKED);
     }
 
     private CreateMachine spec(String vm, Path boot, Path base, DiskFiles... disks) throws IOException {

@@ -1,5 +1,6 @@
 package dev.stardust.vm.worker;
 
+import dev.stardust.vm.network.LinkLocal;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import java.io.IOException;
@@ -42,7 +43,8 @@ final class WorkerBench {
                 Math.max(vms, WorkerSettings.DEFAULT_MAX_MACHINES),
                 Duration.ofSeconds(60),
                 Duration.ofSeconds(60),
-                Boolean.parseBoolean(args[5]));
+                Boolean.parseBoolean(args[5]),
+                LinkLocal.BLOCKED);
         Workers workers = await(Workers.open(settings, new WorkersListener() {
             @Override
             public void machineChanged(MachineInfo machine) {}

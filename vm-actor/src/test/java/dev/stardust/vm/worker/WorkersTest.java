@@ -9,6 +9,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.hypervisor.machine.MachineException;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
+import dev.stardust.vm.network.LinkLocal;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import java.nio.file.Files;
@@ -89,6 +90,23 @@ class WorkersTest {
         assertFalse(Set.of(shop.workerId(), plain.workerId())
                 .contains(create("blog-1", "blog").workerId()));
         assertEquals(shop.workerId(), create("shop-2", "shop").workerId());
+    }
+
+    @Test
+    void aWorkerGetsNoNewVmOnceItsLinkLocalExceptionsAreWithdrawn() throws Exception {
+        WorkerSettings allowing = settings(50).allowing(LinkLocal.parse("169.254.7.7"));
+        workers = open(allowing);
+        RemoteMachine first = create("a");
+        String environment = Files.readString(Path.of("/proc/" + first.workerPid() + "/environ"));
+        assertTrue(environment.contains(LinkLocal.VARIABLE + "=169.254.7.7/32:0"));
+
+        workers.close();
+        workers = open(allowing);
+        assertEquals(first.workerId(), create("b").workerId());
+
+        workers.close();
+        workers = open(settings(50));
+        assertNotEquals(first.workerId(), create("c").workerId());
     }
 
     private RemoteMachine create(String vm, String group) throws Exception {
@@ -332,7 +350,8 @@ class WorkersTest {
                 maxMachines,
                 Duration.ofSeconds(LIMIT_S),
                 Duration.ofSeconds(LIMIT_S),
-                true);
+                true,
+                LinkLocal.BLOCKED);
     }
 
     private Workers open(WorkerSettings settings) throws Exception {

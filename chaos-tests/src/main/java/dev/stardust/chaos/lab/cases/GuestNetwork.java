@@ -7,6 +7,7 @@ import dev.stardust.hypervisor.virtio.net.NetSettings;
 import dev.stardust.hypervisor.virtio.net.TapBackend;
 import dev.stardust.vm.network.GuestNic;
 import dev.stardust.vm.network.HostNetwork;
+import dev.stardust.vm.network.LinkLocal;
 import dev.stardust.vm.network.NetworkSettings;
 import dev.stardust.vm.network.ProcessRunner;
 import java.nio.file.Files;
@@ -35,7 +36,8 @@ final class GuestNetwork {
                         null,
                         NAT_BRIDGE,
                         null,
-                        true),
+                        true,
+                        LinkLocal.BLOCKED),
                 new ProcessRunner());
         network.recover(Set.of());
         return network;

@@ -8,6 +8,8 @@ import dev.stardust.hypervisor.libc.UnixAddress;
 import dev.stardust.hypervisor.libc.UnixSocket;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.Objects;
+import java.util.function.Predicate;
 import org.agrona.UnsafeApi;
 
 /**
@@ -26,21 +28,18 @@ public final class PasstBackend implements NetBackend {
     private static final int MIN_FRAME_BYTES = 14;
     private static final int MAX_FRAME_BYTES = MAX_BYTES - HEADER_BYTES;
     private static final int VECTOR_BYTES = 16;
-    private static final int MAX_VECTORS = 1024;
     private static final int INPUT_BYTES = 2 * MAX_BYTES;
 
     private final int fd;
+    private final Predicate<ByteBuffer> filter;
     private final Epoll writable = new Epoll(1);
 
     /** Received data that has not been delivered yet, from {@code inputStart} to {@code inputEnd}. */
     private final ByteBuffer input = ByteBuffer.allocateDirect(INPUT_BYTES).order(ByteOrder.BIG_ENDIAN);
 
-    /** The unsent remainder of a partly sent frame, from {@code restStart} to {@code restEnd}. */
+    /** The last frame, after its length. Its unsent remainder is from {@code restStart} to {@code restEnd}. */
     private final ByteBuffer rest = ByteBuffer.allocateDirect(MAX_BYTES);
 
-    private final ByteBuffer length = ByteBuffer.allocateDirect(LENGTH_BYTES).order(ByteOrder.BIG_ENDIAN);
-    private final ByteBuffer vectors =
-            ByteBuffer.allocateDirect(MAX_VECTORS * VECTOR_BYTES).order(ByteOrder.nativeOrder());
     private int inputStart;
     private int inputEnd;
     private int restStart;
@@ -51,10 +50,11 @@ public final class PasstBackend implements NetBackend {
      * Takes ownership of a connection.
      *
      * @param fd a non-blocking stream socket
+     * @param filter whether the guest may send an Ethernet frame; other frames are dropped
      */
-    public PasstBackend(int fd) {
+    public PasstBackend(int fd, Predicate<ByteBuffer> filter) {
         this.fd = fd;
-        vectors.putLong(0, Libc.address(length)).putLong(Long.BYTES, LENGTH_BYTES);
+        this.filter = filter;
         writable.addWritableEdge(fd, 0);
     }
 
@@ -63,12 +63,12 @@ public final class PasstBackend implements NetBackend {
      *
      * @throws NativeException if passt is not listening
      */
-    public static PasstBackend connect(String socket) {
+    public static PasstBackend connect(String socket, Predicate<ByteBuffer> filter) {
         int fd = UnixSocket.connect(UnixAddress.of(socket));
         if (fd < 0) {
             throw new NativeException("connect to passt at " + socket, -fd);
         }
-        return new PasstBackend(fd);
+        return new PasstBackend(fd, filter);
     }
 
     @Override
@@ -144,38 +144,26 @@ public final class PasstBackend implements NetBackend {
         if (restStart < restEnd) {
             return 0;
         }
-        // Without offloads the header is unused, so the length prefix replaces it.
+        // The filter gets a copy, because the guest can still change its own buffers. The first vector is the unused
+        // header.
         int bytes = 0;
         for (int i = 1; i < count; i++) {
-            long vectorBytes = UnsafeApi.getLong(given + (long) i * VECTOR_BYTES + Long.BYTES);
-            vectors.putLong(i * VECTOR_BYTES, UnsafeApi.getLong(given + (long) i * VECTOR_BYTES));
-            vectors.putLong(i * VECTOR_BYTES + Long.BYTES, vectorBytes);
+            long vector = given + (long) i * VECTOR_BYTES;
+            long vectorBytes = UnsafeApi.getLong(vector + Long.BYTES);
+            Objects.checkFromIndexSize(bytes, vectorBytes, MAX_FRAME_BYTES);
+            UnsafeApi.copyMemory(UnsafeApi.getLong(vector), Libc.address(rest) + LENGTH_BYTES + bytes, vectorBytes);
             bytes += (int) vectorBytes;
         }
-        length.putInt(0, bytes);
-        long sent = Libc.C.writev(fd, Libc.address(vectors), count);
-        if (sent < 0) {
-            return later() ? 0 : -Libc.errno();
-        }
-        if (sent < LENGTH_BYTES + bytes) {
-            keepRest(count, sent);
+        if (filter.test(rest.slice(LENGTH_BYTES, bytes))) {
+            rest.putInt(0, bytes);
+            long sent = Libc.C.write(fd, Libc.address(rest), LENGTH_BYTES + bytes);
+            if (sent < 0) {
+                return later() ? 0 : -Libc.errno();
+            }
+            restStart = (int) sent;
+            restEnd = LENGTH_BYTES + bytes;
         }
         return HEADER_BYTES + bytes;
-    }
-
-    /** Copies the unsent remainder, because the buffers are returned to the driver. */
-    private void keepRest(int count, long sent) {
-        restStart = 0;
-        restEnd = 0;
-        long skip = sent;
-        for (int i = 0; i < count; i++) {
-            long bytes = vectors.getLong(i * VECTOR_BYTES + Long.BYTES);
-            long skipped = Math.min(skip, bytes);
-            skip -= skipped;
-            UnsafeApi.copyMemory(
-                    vectors.getLong(i * VECTOR_BYTES) + skipped, Libc.address(rest) + restEnd, bytes - skipped);
-            restEnd += (int) (bytes - skipped);
-        }
     }
 
     @Override

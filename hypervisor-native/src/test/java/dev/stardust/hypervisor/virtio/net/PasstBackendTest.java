@@ -25,6 +25,7 @@ class PasstBackendTest {
     private static final int AF_UNIX = 1;
     private static final int SOCK_STREAM_NONBLOCK = 1 | OpenFlags.NONBLOCK | OpenFlags.CLOEXEC;
     private static final int HEADER = NetBackend.HEADER_BYTES;
+    private static final byte[] FILTERED = frame(new Random(0), 60);
 
     private static final class Pair implements AutoCloseable {
         final ByteBuffer buffer = ByteBuffer.allocateDirect(256 << 10).order(ByteOrder.nativeOrder());
@@ -35,7 +36,7 @@ class PasstBackendTest {
         Pair() {
             long fds = Libc.address(buffer);
             Libc.check(Libc.C.syscall(SYS_SOCKETPAIR, AF_UNIX, SOCK_STREAM_NONBLOCK, 0, fds, 0, 0), "socketpair");
-            backend = new PasstBackend(buffer.getInt(0));
+            backend = new PasstBackend(buffer.getInt(0), frame -> !frame.equals(ByteBuffer.wrap(FILTERED)));
             other = buffer.getInt(4);
         }
 
@@ -123,6 +124,15 @@ class PasstBackendTest {
                 }
             }
             assertEquals(0, pair.read());
+        }
+    }
+
+    @Test
+    void filteredFrameCountsAsSentButNeverReachesPasst() {
+        try (Pair pair = new Pair()) {
+            assertEquals(HEADER + FILTERED.length, pair.write(FILTERED));
+            pair.write(new byte[20]);
+            assertArrayEquals(framed(new byte[20]), pair.drain());
         }
     }
 

@@ -86,6 +86,14 @@ final class NodeSettingOptions {
     private String nat;
 
     @Option(
+            names = "--allow-link-local",
+            paramLabel = "ADDRESS[/BITS]",
+            description =
+                    "Let this host's guests on NAT reach these addresses in 169.254.0.0/16, such as a cloud's metadata"
+                            + " service. Separate several with commas (default: only DNS queries to the host's name servers).")
+    private String allowLinkLocal;
+
+    @Option(
             names = "--downtime-limit-ms",
             paramLabel = "MS",
             description = "Cancel a migration from this host if it would pause the guest for more than this many"
@@ -239,6 +247,7 @@ final class NodeSettingOptions {
         putPath(options, "token-file", tokenFile);
         put(options, "confine", confine);
         put(options, "nat", nat);
+        put(options, "allow-link-local", allowLinkLocal);
         put(options, "downtime-limit-ms", downtimeLimitMs);
         put(options, "shared-memory-mib", sharedMemoryMib);
         put(options, "hypervisor", hypervisor);

@@ -64,7 +64,8 @@ public final class ContainerDriver implements Driver {
                 layers.prepare(root, machine.folder()),
                 layers.parts(root).sizeBytes(),
                 node.requests().firstAddress(spec),
-                node.bootCache().isAutoRemoved(spec));
+                node.bootCache().isAutoRemoved(spec),
+                node.requests().networks().linkLocal());
     }
 
     private CompletionStage<RemoteMachine> run(PlacedVm vm, ContainerPlan plan) {

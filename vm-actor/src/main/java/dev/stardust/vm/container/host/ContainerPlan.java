@@ -1,6 +1,7 @@
 package dev.stardust.vm.container.host;
 
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.network.LinkLocal;
 import dev.stardust.vm.worker.CreateMachine;
 import java.nio.file.Path;
 import java.util.List;
@@ -13,6 +14,7 @@ import java.util.List;
  * @param writableOffset the position of the ext4 file system on its root disk
  * @param address the IP configuration of its first interface in the guest agent's format, or null
  * @param autoRemoved whether it is removed when it stops, so that its root disk need not survive a crash
+ * @param linkLocal the link-local addresses that it may reach through passt
  */
 record ContainerPlan(
         ResolvedSpec spec,
@@ -20,4 +22,5 @@ record ContainerPlan(
         List<Path> layers,
         long writableOffset,
         String address,
-        boolean autoRemoved) {}
+        boolean autoRemoved,
+        LinkLocal linkLocal) {}

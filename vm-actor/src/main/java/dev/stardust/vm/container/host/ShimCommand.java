@@ -40,6 +40,7 @@ final class ShimCommand {
         command.add(shim, plan.machine().folder(), agent, Tool.ofSystem("resize2fs"));
         cgroups.forEach(group -> command.add("cgroup", group));
         command.addMounts(plan);
+        command.add("link-local", plan.linkLocal().encode());
         for (int index : plan.spec().attachedNetworks()) {
             Nic nic = plan.machine().devices().nics().get(index);
             command.add(

@@ -1,9 +1,8 @@
 package dev.stardust.vm.overlay.dns;
 
+import dev.stardust.vm.network.ResolvConf;
 import java.io.IOException;
 import java.net.InetAddress;
-import java.nio.charset.StandardCharsets;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -38,14 +37,9 @@ record HostResolver(Path configuration) implements Responder.Upstream {
 
     /** Like the C library, it asks the local host if the file names no server. */
     private List<String> servers() throws IOException {
-        List<String> servers = !Files.exists(configuration)
-                ? List.of()
-                : Files.readAllLines(configuration, StandardCharsets.ISO_8859_1).stream()
-                        .map(line -> line.strip().split("[\\s#;%]+", -1))
-                        .filter(words -> words.length > 1 && words[0].equals("nameserver"))
-                        .map(words -> words[1])
-                        .limit(MAX_SERVERS)
-                        .toList();
+        List<String> servers = ResolvConf.nameServers(configuration).stream()
+                .limit(MAX_SERVERS)
+                .toList();
         return servers.isEmpty() ? List.of("127.0.0.1") : servers;
     }
 }
