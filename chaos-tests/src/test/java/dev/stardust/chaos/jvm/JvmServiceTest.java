@@ -174,9 +174,16 @@ class JvmServiceTest extends OnThreeHosts {
         }
         assertEquals("data\ndata-2\n", user.out("volume ls -q"));
 
-        Cli.Answer renamed = deploy("", entry("renamed", IDLE, data)).ok();
-        assertTrue(renamed.err().contains("until you run 'stardust rm web-1'"), renamed::toString);
+        Cli.Answer renamed =
+                deploy("", entry("renamed", IDLE, "restart: always, " + data)).ok();
+        assertFalse(renamed.err().contains("cannot fail over"), renamed::toString);
         assertEquals("kept\n", shell("renamed", "cat /data/file"));
+        user.awaitFailoverReady("renamed");
+
+        String withDisk = data.replace("pruneReplicas: true, ", "");
+        deploy("", entry("old", IDLE, withDisk)).ok();
+        Cli.Answer tied = deploy("", entry("new", IDLE, withDisk)).ok();
+        assertTrue(tied.err().contains("until you run 'stardust rm old'"), tied::toString);
     }
 
     @Test

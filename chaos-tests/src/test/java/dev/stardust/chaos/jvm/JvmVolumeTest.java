@@ -68,8 +68,73 @@ class JvmVolumeTest extends OnThreeHosts {
         user.out("deployment restore shop shop@1 --forget");
         assertServes(4, host);
         cluster.startNode("node-3");
-        user.out("drain " + host);
+        user.out("drain --watch " + host);
         assertServes(4, user.of("db", "host"));
         assertNotEquals(host, user.of("db", "host"));
+    }
+
+    @Test
+    void aJobMovesToTheServiceWhoseVolumeItStartsToPrepare() throws Exception {
+        String file = "{name: shop, vms: [{name: db, " + VM + on("node-2")
+                + ", stopTimeoutS: 0, dependsOn: {setup: completed}, volumes: [" + ROWS + "]}, {name: setup, " + VM
+                + on("node-3")
+                + ", job: true, command: [sh, -c, 'echo job >>/data/log; sync'], volumes: [%s]}]}";
+        user.with("deploy", file.formatted("")).ok();
+        shell("db", "echo row >/data/log");
+        user.with("deploy --dry-run", file.formatted(ROWS)).ok();
+        assertEquals("node-3", user.of("setup", "host"));
+
+        user.with("deploy", file.formatted(ROWS)).ok();
+
+        assertEquals("row\njob\n", shell("db", "cat /data/log"));
+        assertEquals("node-2", user.of("setup", "host"));
+    }
+
+    /** Deploys a Compose project with one service, which has a named volume and an anonymous one. */
+    private void compose(String project, String volume, int replicas) throws Exception {
+        user.with(
+                        "deploy --name " + project,
+                        """
+                        services:
+                          db: {image: %1$s, pull_policy: never, mem_limit: 32m, network_mode: none, stop_grace_period: 0s,
+                               scale: %3$d, volumes: ["%2$s:/data", /cache]}
+                        volumes: {%2$s: {x-stardust: {size: 16MiB, shared: false}}}
+                        """
+                                .formatted(JvmCluster.LINUX, volume, replicas))
+                .ok();
+    }
+
+    /** Appends a line to the file in each of the two volumes, and returns both files. */
+    private String append(String vm, String line) throws Exception {
+        return shell(vm, "echo %1$s >>/data/f; echo %1$s >>/cache/f; sync; cat /data/f; cat /cache/f".formatted(line))
+                .replace("\n", "");
+    }
+
+    @Test
+    void aNewDeploymentGetsOnlyItsOwnNamedVolumesBack() throws Exception {
+        compose("shop", "test-data", 1);
+        assertEquals("aa", append("shop-db", "a"));
+        user.out("deployment rm --force shop");
+
+        compose("shop-test", "data", 1);
+        assertEquals("xx", append("shop-test-db", "x"));
+        compose("shop", "test-data", 1);
+        assertEquals("abb", append("shop-db", "b"));
+        user.out("rm --force shop-db");
+        compose("shop", "test-data", 1);
+        assertEquals("abcbc", append("shop-db", "c"));
+        compose("shop", "test-data", 2);
+        assertEquals("abcdbcd", append("shop-db-1", "d"));
+
+        assertTrue(user.out("volume ls").contains("shop (removed)"));
+        assertEquals("shop-db.cache\n", user.out("volume ls -q -f dangling=true -f deployment=shop"));
+        user.type("volume ls -f name=x").refused(2, "dangling=true");
+        user.out("volume rm shop-db.cache");
+        compose("shop", "test-data", 2);
+        assertEquals("abcdebcde", append("shop-db-1", "e"));
+
+        user.out("deployment rm --force shop-test");
+        compose("shop-test", "data", 1);
+        assertEquals("xyy", append("shop-test-db", "y"));
     }
 }

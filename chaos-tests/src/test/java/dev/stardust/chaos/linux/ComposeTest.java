@@ -71,7 +71,7 @@ class ComposeTest {
             name: stores
             services:
               %s: {image: box, scale: %d, mem_limit: 32m, command: [sleep, "9999"], stop_grace_period: 0s, volumes: ["data:/data", /var/cache]}
-            volumes: {data: }
+            volumes: {data: {x-stardust: {shared: false}}}
             """;
 
     private static final String SHARING =

@@ -151,7 +151,7 @@ class ContainersTest {
                 .toString()
                 .contains("\"usedPercent\":100"));
         assertTrue(
-                user.out("volume ls").matches("(?s).*\nhuge [^\n]* 1%\n.*small [^\n]* 100%\n.*"),
+                user.out("volume ls").matches("(?s).*\nhuge [^\n]* 1% [^\n]*\n.*small [^\n]* 100% [^\n]*\n.*"),
                 user.out("volume ls"));
         assertTrue(user.get("/problems").toString().contains("volume small is 100% full"));
         assertEquals(1, user.metric("file_system_used_ratio{kind=\"volume\",name=\"small\"}"));

@@ -62,8 +62,14 @@ final class BackupSelection {
         if (!VolumeMount.wrongName(name).isEmpty()) {
             throw new ClusterException(ErrorCode.USAGE, VolumeMount.wrongName(name));
         }
+        BackupState.Volume restored = asNew(all.volumes().get(volume));
         return new BackupState(
-                Map.of(), Map.of(name, asNew(all.volumes().get(volume))), Map.of(), Map.of(), all.keyId(), List.of());
+                Map.of(),
+                Map.of(name, name.equals(volume) ? restored : restored.ownedBy(null)),
+                Map.of(),
+                Map.of(),
+                all.keyId(),
+                List.of());
     }
 
     /** With its old id, a volume could be mistaken for files that the original has left on a host. */

@@ -11,6 +11,7 @@ import dev.stardust.vm.catalog.Roots;
 import dev.stardust.vm.catalog.TierPin;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.catalog.VolumeOwner;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -61,7 +62,12 @@ public record BackupState(
             Kind.MEMORIES);
 
     /** A volume, whose entry has the name of its host, and the manifest of its content at the time of the backup. */
-    record Volume(VolumeEntry entry, String content) {}
+    record Volume(VolumeEntry entry, String content) {
+        /** A volume that is restored under another name no longer belongs to the original deployment. */
+        Volume ownedBy(VolumeOwner owner) {
+            return new Volume(entry.withOwner(owner), content);
+        }
+    }
 
     /** Returns whether an entry of the cluster state belongs in {@link #entries}. */
     static boolean isPortable(String key) {

@@ -10,6 +10,7 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.catalog.VolumeOwner;
 import dev.stardust.vm.network.ClusterInterface;
 import dev.stardust.vm.spec.DeployOverrides;
 import dev.stardust.vm.spec.SharedMount;
@@ -104,7 +105,8 @@ final class RenamedDeployment {
                 .forEach(this::nameImageVolumes);
         Map<String, BackupState.Volume> volumes = new TreeMap<>();
         newNames(original.volumes().keySet(), this::volumeName, VolumeMount::wrongName)
-                .forEach((volume, old) -> volumes.put(volume, original.volumes().get(old)));
+                .forEach((volume, old) ->
+                        volumes.put(volume, original.volumes().get(old).ownedBy(new VolumeOwner(name, null))));
         Map<String, VmEntry> vms = new TreeMap<>();
         Map<String, VmEntry> stopped = new TreeMap<>();
         newNames(

@@ -48,7 +48,8 @@ public record HostList(Supplier<Catalog> catalog, Supplier<RaftRegistry> registr
                 0,
                 0,
                 "",
-                reason);
+                reason,
+                null);
     }
 
     private static String role(String host, String leader, List<String> voters) {
@@ -70,7 +71,8 @@ public record HostList(Supplier<Catalog> catalog, Supplier<RaftRegistry> registr
                 String.join(", ", view.hypervisors()),
                 Stream.of(reason(liveness, picture, view, cutOff), entry.vmmProblem())
                         .filter(text -> text != null && !text.isEmpty())
-                        .collect(Collectors.joining("; ")));
+                        .collect(Collectors.joining("; ")),
+                entry.level());
     }
 
     /** Returns why a host is not alive or accepts no VMs, or an empty text. */

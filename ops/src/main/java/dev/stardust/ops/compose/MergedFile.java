@@ -4,6 +4,7 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.spec.EditDistance;
 import dev.stardust.vm.spec.NodeParser;
+import dev.stardust.vm.spec.VolumeScopes;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.LinkedHashMap;
@@ -11,6 +12,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.stream.Stream;
 
 /**
  * A deployment file in which some entries come from a newer file.
@@ -47,11 +49,34 @@ public record MergedFile(String text, Set<String> taken) {
                                 : needs.children().map(need -> need.text))
                         .filter(need -> !all.containsKey(need))
                         .forEach(open::add);
+                all.entrySet().stream()
+                        .filter(other ->
+                                offered.containsKey(other.getKey()) && sharesDifferently(entry, other.getValue()))
+                        .forEach(other -> open.add(other.getKey()));
             }
         }
         FileCopy.merge(result, newer);
+        List<Value> anonymous = Stream.of(result, newer)
+                .flatMap(file -> file.get(VolumeScopes.ANONYMOUS_FIELD).children())
+                .map(volume -> volume.text)
+                .distinct()
+                .map(result::newScalar)
+                .toList();
+        result.put(VolumeScopes.ANONYMOUS_FIELD, anonymous.isEmpty() ? null : result.newList(anonymous));
         return new MergedFile(
                 result.put("vms", result.newList(List.copyOf(all.values()))).yaml(), taken);
+    }
+
+    /** All mounts of a volume must agree on {@code shared}, so their entries can only change together. */
+    private static boolean sharesDifferently(Value entry, Value other) {
+        return entry.get("volumes")
+                .children()
+                .filter(mount -> mount.has("name"))
+                .anyMatch(mount -> other.get("volumes")
+                        .children()
+                        .anyMatch(second -> mount.get("name").text.equals(second.get("name").text)
+                                && mount.get("shared").flag(false)
+                                        != second.get("shared").flag(false)));
     }
 
     private static Map<String, Value> entriesOf(Value file) {

@@ -52,6 +52,11 @@ final class ServiceEntry {
         return either(service.get("deploy").get("replicas"), scale);
     }
 
+    /** Whether a service has several replicas, or can be scaled without another translation. */
+    static boolean isReplicated(Value service) {
+        return replicas(service).number(1) > 1 || service.get("x-stardust").has("count");
+    }
+
     /** A count would give a single replica another volume than the service has without it. */
     static boolean hasCount(Value service) {
         return !replicas(service).isEmpty()

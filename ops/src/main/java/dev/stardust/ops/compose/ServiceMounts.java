@@ -1,8 +1,10 @@
 package dev.stardust.ops.compose;
 
 import dev.stardust.vm.spec.VolumeMount;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Stream;
 
 /** Translates the volumes, bind mounts, secrets and configs of a project's services. */
@@ -102,19 +104,25 @@ final class ServiceMounts {
                                                     StorageUses.ownerOf(service, mount), vm.get("name").text),
                                     target.startsWith("/") ? target : "/" + target)
                             .substring(translation.name.length() + 1));
+            translation.anonymousVolumes.add(volume.get("name").text);
         } else {
             definition = project.definition("volumes", source, mount);
             name(volume, source, definition);
+            if (Definitions.isExternal(definition)) {
+                translation.externalVolumes.add(volume.get("name").text);
+            }
         }
+        // A reader fails over only if it knows that its volume has copies.
+        boolean writtenHere = !readOnly || uses.isPreparedByJob(service, mount);
         boolean copies = !mount.get("volume").get("nocopy").flag(false);
         volume.put("path", target)
                 .put("readOnly", readOnly ? true : null)
-                .put("durability", readOnly || Definitions.isExternal(definition) ? null : "replicated")
+                .put("durability", writtenHere && !Definitions.isExternal(definition) ? "replicated" : null)
                 .put("populate", (copies && !readOnly) ? true : null);
         Translation.extend(volume, definition);
-        share(vm, service, mount, definition, volume);
+        share(service, mount, definition, volume);
         if (readOnly && !volume.get("shared").flag(false)) {
-            List.of("durability", "dedup").forEach(volume.entries::remove);
+            volume.entries.keySet().removeAll(writtenHere ? List.of("dedup") : List.of("durability", "dedup"));
         }
         if (!definition.get("driver").setting("local").equals("local")) {
             findings.refuse(
@@ -139,16 +147,14 @@ final class ServiceMounts {
                             .replaceFirst("^-", "0"));
             return;
         }
-        String name = Names.of(own, List.of(), Names.NOT_OF_VOLUMES, MAX_VOLUME);
-        volume.put("name", name).put("prefix", false);
-        if (Definitions.isExternal(definition)) {
-            translation.externalVolumes.add(name);
-        }
+        volume.put("name", Names.of(own, List.of(), Names.NOT_OF_VOLUMES, MAX_VOLUME))
+                .put("prefix", false);
     }
 
-    private void share(Value vm, String service, Value mount, Value definition, Value volume) {
+    private void share(String service, Value mount, Value definition, Value volume) {
         String source = mount.get("source").string(mount.get("target").text);
-        Optional<String> why = uses.whyShared(service, mount, Definitions.isExternal(definition));
+        Optional<String> why =
+                uses.whyShared(service, mount).or(() -> whyReplicasShare(service, mount, definition, volume));
         if (why.isPresent() && translation.container) {
             throw mount.error("containers cannot use the volume " + source + ", because " + why.get()
                     + ". Deploy the project as VMs, without '--runtime container'");
@@ -170,12 +176,51 @@ final class ServiceMounts {
                         .string("")
                         .replaceAll("^(\\.?/)+|/+$|^\\.$", "")
                         .transform(path -> path.isEmpty() ? null : path));
-        if (!volume.get("shared").flag(false) && vm.has("count") && mount.has("source") && !volume.has("readOnly")) {
+    }
+
+    /** Replicas share a named volume, unless its definition has chosen, or they already have separate ones. */
+    private Optional<String> whyReplicasShare(String service, Value mount, Value definition, Value volume) {
+        if (!uses.isWrittenByReplicas(service, mount)) {
+            return Optional.empty();
+        }
+        Optional<String> why = Optional.of("the replicas of " + service + " share it");
+        if (Definitions.isExternal(definition)) {
+            return why;
+        }
+        if (volume.has("shared")) {
+            return why.filter(chosen -> volume.get("shared").flag(false));
+        }
+        String source = mount.get("source").string();
+        if (translation.deployed.isSplit(translation.name, inCluster(volume), allInCluster())) {
             findings.warn(
                     mount.at,
                     "services." + service + ".volumes",
-                    "each replica gets its own volume " + source
-                            + ", so the replicas share no files. To share one, add 'x-stardust: {shared: true}' to its definition");
+                    "the replicas keep their separate volumes " + source
+                            + ", so they share no files. Add 'x-stardust: {shared: false}' to its definition to confirm that"
+                            + (translation.container
+                                    ? ""
+                                    : ", or 'x-stardust: {shared: true}' to share the volume of the first replica"));
+            return Optional.empty();
         }
+        if (translation.container) {
+            throw mount.error("the replicas of " + service + " cannot share the volume " + source
+                    + ", because they are containers. To give each replica its own, add 'x-stardust: {shared: false}' to the volume's definition."
+                    + " To share it, deploy the project as VMs, without '--runtime container'");
+        }
+        return why;
+    }
+
+    private String inCluster(Value volume) {
+        return (volume.get("prefix").flag(true) ? translation.name + "-" : "") + volume.get("name").text;
+    }
+
+    private Set<String> allInCluster() {
+        Set<String> names = new HashSet<>();
+        project.root.get("volumes").map().forEach((key, definition) -> {
+            Value volume = definition.newMap();
+            name(volume, key, definition);
+            names.add(inCluster(volume));
+        });
+        return names;
     }
 }

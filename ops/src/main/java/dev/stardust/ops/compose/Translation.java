@@ -8,6 +8,7 @@ import dev.stardust.vm.spec.FolderWriters;
 import dev.stardust.vm.spec.Node;
 import dev.stardust.vm.spec.NodeParser;
 import dev.stardust.vm.spec.SpecException;
+import dev.stardust.vm.spec.VolumeScopes;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -41,11 +42,13 @@ public final class Translation {
     final Binds binds;
     final boolean uploaded;
     final BoundVolumeNames volumeNames;
+    final DeployedState deployed;
     final List<ServiceImage> images = new ArrayList<>();
     final List<String> limits = new ArrayList<>();
     final Set<Path> hostPaths = new TreeSet<>();
     final Set<FileCopy> copies = new LinkedHashSet<>();
     final Set<String> externalVolumes = new TreeSet<>();
+    final Set<String> anonymousVolumes = new TreeSet<>();
     final Map<String, BoundVolume> boundVolumes = new TreeMap<>();
 
     /**
@@ -68,7 +71,8 @@ public final class Translation {
     private final FolderWriters writers = new FolderWriters();
     private final Map<String, Reference> references = new HashMap<>();
 
-    private Translation(ComposeOptions options) {
+    private Translation(ComposeOptions options, DeployedState deployed) {
+        this.deployed = deployed;
         project = new Project(options);
         container = options.container();
         binds = new Binds(
@@ -109,6 +113,11 @@ public final class Translation {
         });
         binds.storeIn(document, replaced);
         FileCopy.storeIn(document, uploaded ? List.of() : copies);
+        if (!anonymousVolumes.isEmpty()) {
+            document.put(
+                    VolumeScopes.ANONYMOUS_FIELD,
+                    root.newList(anonymousVolumes.stream().map(root::newScalar).toList()));
+        }
         document.put("vms", root.get("services").newList(vms));
         List.of("name", "networks", "volumes", "secrets", "configs").forEach(root::get);
         UnusedKeys.report(project.findings, "project", "", root);
@@ -117,11 +126,17 @@ public final class Translation {
             throw root.get("services").error("every service has 0 replicas: give at least one service a replica");
         }
         validate();
+        limits.addAll(Turns.limits(entries.keySet(), vms));
     }
 
     /** Fails with USAGE, and lists the problems that keep the project from being deployed. */
+    public static Translation of(ComposeOptions options, DeployedState deployed) {
+        return reporting(() -> new Translation(options, deployed));
+    }
+
+    /** Translates a project for a new cluster. */
     public static Translation of(ComposeOptions options) {
-        return reporting(() -> new Translation(options));
+        return of(options, DeployedState.empty());
     }
 
     private static <T> T reporting(Supplier<T> step) {

@@ -42,8 +42,9 @@ public final class UploadedProject {
     }
 
     /** Translates a project, and lists its needs for a client that provides them itself. Blocks. */
-    public static Dashboard.Converted convert(Dashboard.Project project, Path temporary) throws IOException {
-        Translation translation = translate(project, null, temporary);
+    public static Dashboard.Converted convert(Dashboard.Project project, Path temporary, DeployedState deployed)
+            throws IOException {
+        Translation translation = translate(project, null, temporary, deployed);
         Set<Dashboard.NeededImage> images = new LinkedHashSet<>();
         for (ServiceImage image : translation.images()) {
             lookUp(project.images(), image.reference()).ifPresent(image::rename);
@@ -98,7 +99,8 @@ public final class UploadedProject {
      *
      * @param name replaces the project's name; may be null
      */
-    public static Translation translate(Dashboard.Project project, String name, Path temporary) throws IOException {
+    public static Translation translate(Dashboard.Project project, String name, Path temporary, DeployedState deployed)
+            throws IOException {
         if (project.files().size() > MAX_FILES) {
             throw usage("a project can have at most " + MAX_FILES + " files: use 'stardust deploy' for this project");
         }
@@ -114,16 +116,18 @@ public final class UploadedProject {
                 throw usage(
                         "this directory has no compose.yaml or docker-compose.yml: choose the project's own directory");
             }
-            Translation translation = Translation.of(new ComposeOptions(
-                    files.stream().map(root::relativize).toList(),
-                    root,
-                    Map.of(),
-                    List.of(),
-                    List.of(),
-                    name,
-                    project.container(),
-                    new UploadedProject(root)::read,
-                    true));
+            Translation translation = Translation.of(
+                    new ComposeOptions(
+                            files.stream().map(root::relativize).toList(),
+                            root,
+                            Map.of(),
+                            List.of(),
+                            List.of(),
+                            name,
+                            project.container(),
+                            new UploadedProject(root)::read,
+                            true),
+                    deployed);
             requireNoWorkstation(translation, root);
             loadValues(translation);
             return translation;

@@ -5,6 +5,7 @@ import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Op;
+import dev.stardust.migration.core.Terms;
 import dev.stardust.ops.api.Caller;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.image.FileServerImage;
@@ -12,11 +13,13 @@ import dev.stardust.ops.input.SpecParser;
 import dev.stardust.ops.resource.Deployments.Change;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Deployments.Valid;
+import dev.stardust.ops.vm.MigrationService;
 import dev.stardust.scheduler.actor.DeployOptions;
 import dev.stardust.scheduler.actor.DeploymentPlan;
 import dev.stardust.scheduler.actor.VmChange;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.catalog.RevisionImages;
 import dev.stardust.vm.spec.DeployOverrides;
@@ -41,7 +44,8 @@ public record DeploymentService(
         Supplier<EventLog> eventLog,
         SpecResolver resolver,
         VmStarter starter,
-        FileServerImage serverImage) {
+        FileServerImage serverImage,
+        MigrationService migrations) {
     private static final long PLAN_LIFE_MS = TimeUnit.HOURS.toMillis(1);
 
     public CompletionStage<Valid> validate(String file, String text, DeployOverrides overrides, Caller caller) {
@@ -78,8 +82,8 @@ public record DeploymentService(
         return catalog.get().current().thenApply(picture -> DeployRequest.only(picture, spec, text, revision, entries));
     }
 
-    /** A request with its images fixed, and its VMs. */
-    private record Prepared(Resolved wanted, DeployOptions options) {}
+    /** A request with its images fixed, and its VMs. They are resolved as if the migrations had happened. */
+    private record Prepared(Resolved wanted, DeployOptions options, List<VolumeColocation.Move> moves) {}
 
     private CompletionStage<Prepared> prepare(DeployRequest request, Caller caller) {
         DeploymentSpec spec = request.spec();
@@ -88,10 +92,45 @@ public record DeploymentService(
             Revision revision = RevisionImages.completed(request.revision(), spec, picture, request.renewed());
             return resolver.resolved(spec, spec.name(), "", null, revision, caller)
                     .thenApply(request.adjust())
-                    .thenCompose(wanted -> resolver.withLiveChanges(spec, wanted, revision, request.groups()))
-                    .thenApply(wanted -> new Prepared(
-                            wanted, SpecResolver.options(spec, wanted, revision, request.plan(), request.groups())));
+                    .thenCompose(resolved -> {
+                        VolumeColocation colocation =
+                                new VolumeColocation(resolved.picture(), spec.name(), resolved.vms());
+                        return resolver.withLiveChanges(
+                                        spec, resolved.in(colocation.afterwards()), revision, request.groups())
+                                .thenApply(wanted -> new Prepared(
+                                        wanted,
+                                        SpecResolver.options(spec, wanted, revision, request.plan(), request.groups()),
+                                        colocation.moves()));
+                    });
         });
+    }
+
+    /** Migrates the VMs that the request needs on another host, unless the request would be refused anyway. */
+    private CompletionStage<Prepared> colocate(DeployRequest request, Prepared prepared, Caller caller) {
+        if (prepared.moves().isEmpty()) {
+            return CompletableFuture.completedStage(prepared);
+        }
+        String name = request.spec().name();
+        Picture picture = prepared.wanted().picture();
+        DeploymentPlan.of(picture, name, prepared.wanted().vms(), prepared.options());
+        CompletionStage<?> done = CompletableFuture.completedStage(null);
+        for (VolumeColocation.Move move : prepared.moves()) {
+            String what =
+                    move.vm() + " to " + picture.hostName(move.host()) + ", where " + move.to() + " needs its volumes";
+            done = done.thenCompose(before -> {
+                eventLog.get().add("deployment", name, "migrating " + what);
+                return migrations
+                        .migrate(move.vm(), move.host(), false, Terms.USUAL, new Job(name))
+                        .exceptionally(failure -> {
+                            throw new ClusterException(
+                                    ErrorCode.REFUSED,
+                                    "cannot deploy " + name + ", because it must first migrate " + what + ": "
+                                            + Causes.text(failure)
+                                            + ". To let the VMs stay on different hosts, give the volumes 'shared: true'");
+                        });
+            });
+        }
+        return done.thenCompose(moved -> prepare(request, caller));
     }
 
     private CompletionStage<Plan> plan(DeployRequest request, boolean keeps, Caller caller) {
@@ -157,7 +196,8 @@ public record DeploymentService(
         DeploymentSpec spec = parse(revision.text(), revision);
         return spec.update() == null
                 ? spec
-                : new DeploymentSpec(spec.name(), spec.vms(), spec.update().withoutCanary(), spec.prefix());
+                : new DeploymentSpec(
+                        spec.name(), spec.vms(), spec.update().withoutCanary(), spec.prefix(), spec.scopes());
     }
 
     /** Deploys a stored revision again, to roll back or to scale. */
@@ -188,14 +228,10 @@ public record DeploymentService(
                 .flatMap(vm -> Stream.of(vm.replicaGroup(), LegacyReplicaGroups.guess(vm.name())))
                 .collect(Collectors.toSet());
         return deploy(
-                new DeploymentSpec(spec.name(), spec.vms(), spec.update()),
-                revision,
-                null,
-                entries,
+                new DeployRequest(spec, revision, null, entries, Set.of(), Resolved::withoutShrinking),
                 "",
                 job.caller(),
-                job::partial,
-                Resolved::withoutShrinking);
+                job::partial);
     }
 
     private CompletionStage<Plan> deploy(
@@ -225,6 +261,7 @@ public record DeploymentService(
         EventLog events = eventLog.get();
         events.add("deployment", spec.name(), revision.note() + " started", by);
         return prepare(request, caller)
+                .thenCompose(prepared -> colocate(request, prepared, caller))
                 .thenCompose(prepared -> starter.submit(spec.name(), prepared.wanted(), prepared.options(), progress))
                 .whenComplete((done, failure) -> events.add(
                         "deployment",

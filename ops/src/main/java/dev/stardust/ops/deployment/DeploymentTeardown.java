@@ -20,6 +20,7 @@ import dev.stardust.vm.catalog.RolloutEntry;
 import dev.stardust.vm.catalog.ScheduleEntry;
 import dev.stardust.vm.catalog.SecretReferences;
 import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.catalog.VolumeOwner;
 import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.spec.StartOrder;
 import java.time.Duration;
@@ -41,6 +42,7 @@ public record DeploymentTeardown(Supplier<Catalog> catalog, VmService vms, Deplo
     private static final int MAX_OPEN_REQUESTS = 200;
 
     private static final int MAX_FAILURES = 20;
+    private static final int MAX_VOLUMES_PER_CHANGE = 100;
 
     /** Tries every VM, also after a failure. */
     public CompletionStage<Plan> stop(String name, String caller) {
@@ -120,6 +122,17 @@ public record DeploymentTeardown(Supplier<Catalog> catalog, VmService vms, Deplo
                                 null));
     }
 
+    /** A later deployment of this name must not get the anonymous volumes. */
+    private CompletionStage<Void> markRemoved(String name, List<String> volumes) {
+        CompletionStage<Void> done = CompletableFuture.completedStage(null);
+        for (int i = 0; i < volumes.size(); i += MAX_VOLUMES_PER_CHANGE) {
+            List<String> some = volumes.subList(i, Math.min(volumes.size(), i + MAX_VOLUMES_PER_CHANGE));
+            done = done.thenCompose(before -> catalog.get()
+                    .change("releasing the volumes of " + name, picture -> VolumeOwner.removing(picture, name, some)));
+        }
+        return done;
+    }
+
     /** Removes no VM unless all of them may be removed. */
     public CompletionStage<Named> remove(String name, boolean force) {
         return views.get(name)
@@ -134,8 +147,10 @@ public record DeploymentTeardown(Supplier<Catalog> catalog, VmService vms, Deplo
                                         "cannot remove deployment " + name + ": VM " + vm.name() + " is " + vm.state()
                                                 + ". Stop its VMs first, or add --force");
                             });
+                    List<String> volumes = VolumeOwner.volumesOf(catalog.get().now(), name);
                     return cancelRestore(name)
-                            .thenCompose(cancelled -> inStopOrder(details.vms(), vm -> vms.remove(vm.name(), force)));
+                            .thenCompose(cancelled -> inStopOrder(details.vms(), vm -> vms.remove(vm.name(), force)))
+                            .thenCompose(gone -> markRemoved(name, volumes));
                 })
                 .thenCompose(gone -> clones.removeParts(name))
                 .thenCompose(gone -> catalog.get().change("removing deployment " + name, picture -> {

@@ -7,9 +7,7 @@ import dev.stardust.vm.spec.VolumeMount;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
-import java.util.Set;
 import java.util.function.Predicate;
-import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
@@ -21,21 +19,18 @@ final class FirstReplicaVolumes {
 
     private final Picture picture;
     private final String deployment;
-    private final Set<String> named;
+    private final OwnVolumes volumes;
     private Predicate<String> inLastRevision;
 
-    private FirstReplicaVolumes(Picture picture, String deployment, List<VmEntry> wanted) {
+    private FirstReplicaVolumes(Picture picture, String deployment, OwnVolumes volumes) {
         this.picture = picture;
         this.deployment = deployment;
-        named = wanted.stream()
-                .flatMap(vm -> vm.spec().extras().volumes().stream())
-                .map(VolumeMount::name)
-                .collect(Collectors.toSet());
+        this.volumes = volumes;
     }
 
-    static List<VmEntry> applied(Picture picture, String deployment, List<VmEntry> wanted) {
-        FirstReplicaVolumes volumes = new FirstReplicaVolumes(picture, deployment, wanted);
-        return deployment.isEmpty() ? wanted : wanted.stream().map(volumes::of).toList();
+    static List<VmEntry> applied(Picture picture, String deployment, List<VmEntry> wanted, OwnVolumes volumes) {
+        FirstReplicaVolumes first = new FirstReplicaVolumes(picture, deployment, volumes);
+        return deployment.isEmpty() ? wanted : wanted.stream().map(first::of).toList();
     }
 
     private VmEntry of(VmEntry vm) {
@@ -63,10 +58,8 @@ final class FirstReplicaVolumes {
                         predecessor.length() > vm.length()
                                 ? mount.name() + FIRST
                                 : mount.name().replaceFirst(FIRST + "$", ""));
-        return names.filter(other -> !mount.readOnly()
-                        && mount.content() == null
-                        && !named.contains(other)
-                        && picture.volumes().containsKey(other))
+        return names.filter(other -> !mount.readOnly() && mount.content() == null && !volumes.isWanted(other))
+                .flatMap(other -> volumes.find(other, mount.name()).stream())
                 .findFirst();
     }
 
@@ -81,7 +74,7 @@ final class FirstReplicaVolumes {
         }
         // Without a VM as evidence, only Compose's volumes are known to belong to this entry.
         return users.contains(vm.spec().name())
-                || (!picture.volumes().containsKey(own)
+                || (volumes.find(own, own).isEmpty()
                         && (users.isEmpty()
                                 ? vm.ruled().pruneReplicas() != null
                                 : users.contains(predecessor)

@@ -7,10 +7,14 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.api.Subrequests;
+import dev.stardust.ops.compose.DeployedState;
 import dev.stardust.ops.compose.Translation;
 import dev.stardust.ops.compose.UploadedProject;
 import dev.stardust.ops.resource.Dashboard;
+import dev.stardust.ops.resource.Nodes;
+import dev.stardust.ops.resource.Volumes;
 import java.nio.file.Path;
+import java.util.Map;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Supplier;
@@ -30,9 +34,9 @@ public final class ProjectConverter {
         this.temporary = temporary;
     }
 
-    public CompletionStage<Dashboard.Converted> convert(Dashboard.Project project) {
+    public CompletionStage<Dashboard.Converted> convert(Dashboard.Project project, Subrequests requests) {
         Path directory = temporary.get();
-        return runOn(translations, () -> UploadedProject.convert(project, directory));
+        return runOn(translations, () -> UploadedProject.convert(project, directory, deployed(requests)));
     }
 
     /** Prepares a project with the rights of the job's caller. A non-null {@code name} replaces the project's name. */
@@ -46,9 +50,19 @@ public final class ProjectConverter {
         Path directory = temporary.get();
         return runOn(preparations, () -> {
             CompletionStage<Translation> translated =
-                    runOn(translations, () -> UploadedProject.translate(project, name, directory));
+                    runOn(translations, () -> UploadedProject.translate(project, name, directory, deployed(requests)));
             return UploadedProject.prepare(translated.toCompletableFuture().join(), new CallerCluster(requests, job));
         });
+    }
+
+    private static DeployedState deployed(Subrequests requests) {
+        return new DeployedState(
+                () -> requests.send(Volumes.LIST, null, Map.of())
+                        .toCompletableFuture()
+                        .join(),
+                () -> requests.send(Nodes.HOSTS, null, Map.of())
+                        .toCompletableFuture()
+                        .join());
     }
 
     private static <T> CompletionStage<T> runOn(Lane lane, BlockingTasks.Work<T> work) {

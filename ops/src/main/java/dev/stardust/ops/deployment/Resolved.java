@@ -29,6 +29,10 @@ record Resolved(
                 DeployOptions.Purpose.PARTIAL);
     }
 
+    Resolved in(Picture other) {
+        return new Resolved(other, vms, resizes, verdicts, purpose);
+    }
+
     Resolved forRollback() {
         return new Resolved(picture, vms, withoutShrinking().resizes, verdicts, DeployOptions.Purpose.ROLLBACK);
     }

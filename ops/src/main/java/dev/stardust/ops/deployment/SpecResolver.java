@@ -155,8 +155,12 @@ public record SpecResolver(
                                                     ? here
                                                     : hostName))
                                     .toList();
+                            OwnVolumes volumes = new OwnVolumes(picture, spec, unsized);
                             List<VmEntry> entries = DockerVolumeSizes.applied(
-                                    picture, spec.vms(), FirstReplicaVolumes.applied(picture, deployment, unsized));
+                                    picture,
+                                    spec.vms(),
+                                    volumes.applied(
+                                            FirstReplicaVolumes.applied(picture, deployment, unsized, volumes)));
                             entries.forEach(vm -> SpecRights.require(caller, vm.spec()));
                             for (int i = 0; !deployment.isEmpty() && i < entries.size(); i++) {
                                 CopyNetworks.requireListed(

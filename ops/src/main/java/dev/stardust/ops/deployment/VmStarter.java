@@ -20,6 +20,7 @@ import dev.stardust.scheduler.actor.DeploymentPlan;
 import dev.stardust.scheduler.actor.Leader;
 import dev.stardust.scheduler.actor.Promote;
 import dev.stardust.scheduler.deploy.Replacement;
+import dev.stardust.scheduler.placement.VolumeGroup;
 import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.catalog.Catalog;
@@ -261,6 +262,9 @@ public record VmStarter(
         List<String> sharing = last == null
                 ? List.of()
                 : picture.index().vmsOf(deployment).stream()
+                        .filter(vm -> !picture.allHaveLevel(HostEntry.SAFE_DEFAULTS_LEVEL)
+                                || VolumeGroup.whyCannotFollow(picture.vms().get(vm))
+                                        .isPresent())
                         .filter(vm -> picture.vms().get(vm).spec().extras().volumes().stream()
                                 .anyMatch(volume -> volume.replicated() != null
                                         && picture.usersOf(volume.name()).size() > 1))

@@ -328,6 +328,7 @@ public final class Nodes {
      *     that is not a full member
      * @param role the Raft role: {@code leader}, {@code voter} or {@code listener}; {@code none} early in a join
      * @param reason why the host is not alive or accepts no VMs, or empty
+     * @param level its node's feature level; missing before it has joined, and from versions up to 0.4
      */
     public record Host(
             String id,
@@ -343,5 +344,6 @@ public final class Nodes {
             int freeMib,
             int cpus,
             String hypervisors,
-            String reason) {}
+            String reason,
+            Integer level) {}
 }

@@ -78,6 +78,8 @@ public final class Volumes {
      * @param vms the names of the VMs that use it
      * @param durability {@code local} or {@code replicated}; missing from an older node
      * @param copies the state of its replicas; missing from an older node
+     * @param deployment the deployment that it was created for; missing if none is recorded
+     * @param deploymentRemoved true if that deployment was removed, and no later one of its name has used the volume; else missing
      */
     public record Volume(
             String name,
@@ -85,12 +87,9 @@ public final class Volumes {
             long sizeBytes,
             List<String> vms,
             @OneOf({"local", "replicated"}) String durability,
-            CopyState copies) {
-        /** A volume as an older node describes it. */
-        public Volume(String name, String host, long sizeBytes, List<String> vms) {
-            this(name, host, sizeBytes, vms, null, null);
-        }
-    }
+            CopyState copies,
+            String deployment,
+            Boolean deploymentRemoved) {}
 
     /**
      * The state of a volume's copies.

@@ -25,7 +25,7 @@ record DashboardRoutes(
                 .on(Dashboard.LAST_MOVE, call -> moves.last(call.word("vm")))
                 .on(Dashboard.VM_HISTORY, call -> history.ofVm(call.word("vm"), call.number("seconds")))
                 .on(Dashboard.HOST_HISTORY, call -> history.ofHost(call.word("host"), call.number("seconds")))
-                .on(Dashboard.CONVERT, call -> projects.convert(call.body()))
+                .onComposite(Dashboard.CONVERT, (call, requests) -> projects.convert(call.body(), requests))
                 .onComposite(
                         Dashboard.PREPARE,
                         (call, requests) ->

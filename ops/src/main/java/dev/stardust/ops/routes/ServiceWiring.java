@@ -219,7 +219,7 @@ public final class ServiceWiring {
         SpecResolver resolver = new SpecResolver(identity, catalog, hostDesk, io, disks);
         VmStarter starter = new VmStarter(catalog, hostDesk, leader, snapshots, io, resolver, vms);
         DeploymentService deployments =
-                new DeploymentService(catalog, eventLog, resolver, starter, new FileServerImage(imports));
+                new DeploymentService(catalog, eventLog, resolver, starter, new FileServerImage(imports), migrations);
         DeploymentViews views = new DeploymentViews(catalog, vms);
         BundleReader bundles = new BundleReader(settings, catalog, jobs, web);
         new DeploymentRoutes(deployments, views, new DeploymentChanges(catalog, deployments), teardown(), starter)

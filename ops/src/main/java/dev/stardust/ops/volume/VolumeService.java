@@ -21,6 +21,7 @@ import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Mirrors;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.catalog.VolumeOwner;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.Comparator;
 import java.util.List;
@@ -52,13 +53,16 @@ public record VolumeService(
         Optional<RingSnapshot> ring =
                 registry.now().get(RingSnapshot.KEY).map(entry -> RingSnapshot.fromJson(entry.value()));
         VolumeCopies copies = new VolumeCopies(picture, ring, name, volume);
+        Optional<VolumeOwner> owner = Optional.ofNullable(volume.owner());
         return new Volume(
                 name,
                 picture.hostName(volume.host()),
                 volume.sizeMib() * VolumeContents.BYTES_PER_MIB,
                 picture.usersOf(name),
                 copies.durability(),
-                copies.state());
+                copies.state(),
+                owner.map(VolumeOwner::deployment).orElse(null),
+                owner.map(VolumeOwner::removed).orElse(null));
     }
 
     public CompletionStage<Volume> create(Volumes.Create request) {

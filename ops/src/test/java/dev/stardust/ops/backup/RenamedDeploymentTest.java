@@ -103,6 +103,7 @@ class RenamedDeploymentTest {
         assertEquals(Set.of("trial-db", "trial-web"), copy.vms().keySet());
         assertEquals(Set.of("trial-mail"), copy.stopped().keySet());
         assertEquals(Set.of("trial-shop-data", "trial-files"), copy.volumes().keySet());
+        assertEquals("trial", copy.volumes().get("trial-files").entry().owner().deployment());
         VmEntry web = copy.vms().get("trial-web");
         assertEquals("trial", web.deployment());
         assertEquals("trial-db", web.ruled().with());

@@ -9,7 +9,11 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.ops.copy.DirectoryValue;
+import dev.stardust.ops.resource.Nodes;
+import dev.stardust.ops.resource.Volumes.Volume;
+import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.spec.VolumeScopes;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -19,6 +23,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -33,6 +38,9 @@ final class MountsTest {
 
     private Binds binds = Binds.ON_HOST;
     private boolean container;
+    private String definitions = "v: {}";
+    private Integer level = HostEntry.LEVEL;
+    private final List<Volume> existing = new ArrayList<>();
 
     @BeforeEach
     void createDirectories() throws IOException {
@@ -42,18 +50,26 @@ final class MountsTest {
     }
 
     private Translation translate(String a, String b) {
-        String text = "{services: {a: {image: a, %s}, b: {image: b, %s}}, volumes: {v: {}}}".formatted(a, b);
-        return Translation.of(new ComposeOptions(
-                List.of(Path.of("compose.yaml")),
-                directory,
-                Map.of(),
-                List.of(),
-                List.of(),
-                "p",
-                container,
-                file -> text,
-                false,
-                binds));
+        return translate(a, b, "");
+    }
+
+    private Translation translate(String a, String b, String c) {
+        String text = "{services: {a: {image: a, %s}, b: {image: b, %s}, c: {image: c, %s}}, volumes: {%s}}"
+                .formatted(a, b, c, definitions);
+        return Translation.of(
+                new ComposeOptions(
+                        List.of(Path.of("compose.yaml")),
+                        directory,
+                        Map.of(),
+                        List.of(),
+                        List.of(),
+                        "p",
+                        container,
+                        file -> text,
+                        false,
+                        binds),
+                new DeployedState(() -> existing.toArray(Volume[]::new), () ->
+                        new Nodes.Host[] {new Nodes.Host("1", "n", "alive", "", "leader", 0, 0, 0, 0, "", "", level)}));
     }
 
     /** Describes each mount as its service, its source and its options. */
@@ -71,7 +87,7 @@ final class MountsTest {
                         + mount.path("name")
                                 .asText(mount.path("folder").asText().replace(directory.toString(), "."))
                         + (mount.has("subpath") ? "/" + mount.get("subpath").asText() : "")
-                        + (mount.has("shared") ? " shared" : "")
+                        + (mount.path("shared").asBoolean() ? " shared" : "")
                         + (mount.has("readOnly") ? " ro" : ""));
             }
         }
@@ -107,6 +123,122 @@ final class MountsTest {
 
         assertEquals("a a.x shared, a v shared, b a.x shared ro, b v shared ro", mounts(translation));
         assertContains(translation.text(), "a: started");
+    }
+
+    private static String after(String job) {
+        return "depends_on: {" + job + ": {condition: service_completed_successfully}}";
+    }
+
+    /** In a service's keys, W and R stand for a writable and a read-only mount, and JOB for waiting until a has completed. */
+    @ParameterizedTest
+    @CsvSource(
+            delimiter = '|',
+            textBlock =
+                    """
+            W                    | JOB, W             | ''                   | a v, b v
+            W                    | JOB                | depends_on: [b], W   | a v, c v
+            W                    | JOB, R             | JOB, R               | a v, b v ro, c v ro
+            R                    | JOB, W             | ''                   | a v ro, b v
+            W                    | JOB, W             | JOB, R               | a v shared, b v shared, c v shared ro
+            W                    | depends_on: [a], W | JOB                  | a v shared, b v shared
+            W                    | JOB, scale: 2, W   | ''                   | a v shared, b v shared
+            x-stardust: {schedule: "0 3 * * *"}, W | JOB, W | ''             | a v shared, b v shared
+            """)
+    void servicesThatNeverRunTogetherTakeTurns(String a, String b, String c, String expected) {
+        String[] keys = Stream.of(a, b, c)
+                .map(text -> text.replace("W", "volumes: ['v:/x']")
+                        .replace("R", "volumes: ['v:/x:ro']")
+                        .replace("JOB", after("a")))
+                .toArray(String[]::new);
+
+        assertEquals(expected, mounts(translate(keys[0], keys[1], keys[2])));
+    }
+
+    @Test
+    void turnsWorkForContainersAndReadersFailOverButOlderNodesNeedAFileServer() {
+        String reader = "restart: always, volumes: ['v:/x:ro'], " + after("a");
+        assertEquals(
+                List.of(),
+                translate("volumes: ['v:/x']", reader, "restart: always").limits());
+        assertContains(
+                translate("volumes: ['v:/x', './d:/d']", reader).limits(),
+                "b cannot migrate or fail over: its volume v ties it to a");
+        container = true;
+        assertEquals("a v, b v ro", mounts(translate("volumes: ['v:/x']", reader)));
+
+        container = false;
+        level = null;
+        assertEquals("a v shared, b v shared ro", mounts(translate("volumes: ['v:/x']", reader)));
+    }
+
+    private String ofReplicas() {
+        return mounts(translate("scale: 2, volumes: ['v:/x', /y]", ""));
+    }
+
+    @Test
+    void replicasShareANamedVolumeUnlessTheFileChoosesOtherwise() {
+        assertEquals("a v shared, a a.y", ofReplicas());
+        assertEquals("a v shared", mounts(translate("x-stardust: {count: 2}, volumes: ['v:/x']", "")));
+        assertEquals("a v ro", mounts(translate("scale: 2, volumes: ['v:/x:ro']", "")));
+        container = true;
+        assertContains(assertThrows(ClusterException.class, this::ofReplicas), "add 'x-stardust: {shared: false}'");
+        definitions = "v: {x-stardust: {shared: false}}";
+        assertEquals("a v, a a.y", ofReplicas());
+    }
+
+    private void exists(String volume, String deployment, String... vms) {
+        existing.add(new Volume(volume, "n", 0, List.of(vms), null, null, deployment, null));
+    }
+
+    @Test
+    void replicasKeepTheSeparateVolumesThatTheyHave() {
+        exists("p-v-2", null, "p-a-2");
+        assertEquals("a v, a a.y", ofReplicas());
+        assertContains(translate("scale: 3, volumes: ['v:/x']", "").warnings(), "keep their separate volumes v");
+        container = true;
+        assertEquals("a v, a a.y", ofReplicas());
+
+        container = false;
+        existing.clear();
+        exists("p-v-2", null);
+        assertEquals("a v, a a.y", ofReplicas());
+        definitions = "v: {x-stardust: {shared: true}}";
+        assertEquals("a v shared, a a.y", ofReplicas());
+        definitions = "v: {}";
+        exists("p-v-1", null, "p-v-nfs");
+        assertEquals("a v shared, a a.y", ofReplicas());
+    }
+
+    @Test
+    void aSimilarlyNamedVolumeSplitsNoReplicas() {
+        exists("p-v-2", "p-v");
+        exists("p-v-2024", null);
+        assertEquals("a v shared, a a.y", ofReplicas());
+        exists("p-v-2", "p");
+        definitions = "v: {}, v-2: {}";
+        assertEquals("a v shared, a a.y", ofReplicas());
+    }
+
+    @Test
+    void aNamedVolumeIsNotAnonymousWhateverItsName() {
+        definitions = "a.x: {}, v: {name: p-v}";
+        String text = translate("volumes: ['a.x:/x', /y, 'v:/z']", "").text();
+
+        assertEquals(
+                new VolumeScopes(Set.of("p-v"), Set.of("p-a.y")),
+                DeploymentSpec.parse("d.yaml", text).scopes());
+    }
+
+    @Test
+    void deployingOneServiceTakesAlongThoseWhoseVolumeIsNoLongerShared() {
+        String shared = translate("volumes: ['v:/x']", "volumes: ['v:/x']").text();
+        String inTurns = translate("volumes: ['v:/x']", "volumes: ['v:/x', /y], " + after("a"))
+                .text();
+
+        MergedFile merged = MergedFile.of("d.yaml", inTurns, "d.yaml", shared, Set.of("b"));
+
+        assertEquals(Set.of("a", "b"), merged.taken());
+        assertEquals(DeploymentSpec.parse("d.yaml", inTurns), DeploymentSpec.parse("d.yaml", merged.text()));
     }
 
     @Test

@@ -43,7 +43,8 @@ class UploadedProjectTest {
                         false,
                         Map.of("redis:7", "mine"),
                         Map.of("shop.secrets.key", "v1")),
-                node.resolve("tmp"));
+                node.resolve("tmp"),
+                DeployedState.empty());
     }
 
     @Test
@@ -72,7 +73,10 @@ class UploadedProjectTest {
 
     private Translation translateDirectory(ProjectFile... files) throws IOException {
         return UploadedProject.translate(
-                new Dashboard.Project("shop", List.of(files), List.of(), false, null, null), null, node);
+                new Dashboard.Project("shop", List.of(files), List.of(), false, null, null),
+                null,
+                node,
+                DeployedState.empty());
     }
 
     @ParameterizedTest

@@ -228,7 +228,8 @@ public final class RestorePlan {
                 ? volume
                 : new VolumeEntry(volume.host(), volume.sizeMib(), content.content())
                         .withMountable(volume.mountable() != null)
-                        .withId(volume.id());
+                        .withId(volume.id())
+                        .withOwner(volume.owner());
     }
 
     private Op addressSwap(Picture claimed) {

@@ -11,6 +11,7 @@ import dev.stardust.vm.catalog.ReadOnlyCopy;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.catalog.VolumeOwner;
 import dev.stardust.vm.spec.Startup;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.ArrayList;
@@ -209,12 +210,16 @@ public final class VolumePlan {
     public Map<String, VolumeEntry> used(IntFunction<String> hostOf) {
         Map<String, VolumeEntry> used = new TreeMap<>();
         for (int i = 0; i < vms.size(); i++) {
+            String deployment = vms.get(i).deployment();
             for (VolumeMount volume : vms.get(i).spec().extras().volumes()) {
                 ResolvedSpec user = vms.get(i).spec();
                 VolumeEntry made = MountableVolumes.newVolume(hostOf.apply(i), user, volume);
                 used.putIfAbsent(
                         volume.name(), there.getOrDefault(volume.name(), made).sized(volume.sizeMib()));
-                used.compute(volume.name(), (name, entry) -> MountableVolumes.usedBy(user, volume, entry));
+                used.compute(
+                        volume.name(),
+                        (name, entry) -> VolumeOwner.usedBy(
+                                picture, deployment, name, MountableVolumes.usedBy(user, volume, entry)));
             }
         }
         return used;

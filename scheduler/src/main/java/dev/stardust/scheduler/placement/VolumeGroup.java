@@ -76,6 +76,20 @@ public final class VolumeGroup {
         return "its volumes tie it to VM " + other + ", which cannot fail over: " + why;
     }
 
+    /** Returns the setting that keeps a stopped VM from following its volumes in a failover. */
+    public static Optional<String> whyCannotFollow(VmEntry vm) {
+        ResolvedSpec spec = vm.spec();
+        if (!spec.extras().folders().isEmpty()) {
+            return Optional.of("it mounts a host directory");
+        }
+        if (spec.extras().persistentMemory() != null) {
+            return Optional.of("it has persistent memory");
+        }
+        return vm.hasDisposableDisks() || spec.extras().replicatesDisks()
+                ? Optional.empty()
+                : Optional.of("it would lose its disk. If that is disposable, give the VM 'recreate: true'");
+    }
+
     /** Returns what keeps a member of the group on its host. */
     private static Optional<String> tie(Picture picture, String name) {
         VmEntry vm = Mirrors.withMirroredMounts(picture, picture.vms().get(name));
@@ -84,17 +98,12 @@ public final class VolumeGroup {
         }
         ResolvedSpec spec = vm.spec();
         String host = picture.placed(name).host();
-        if (!spec.extras().folders().isEmpty()) {
-            return Optional.of("it mounts a host directory");
-        }
-        if (spec.extras().persistentMemory() != null) {
-            return Optional.of("it has persistent memory");
+        Optional<String> fixed = whyCannotFollow(vm);
+        if (fixed.isPresent()) {
+            return fixed;
         }
         if (picture.goingTo(name).isPresent()) {
             return Optional.of("its move must be cancelled first");
-        }
-        if (!vm.hasDisposableDisks() && !spec.extras().replicatesDisks()) {
-            return Optional.of("it would lose its disk. If that is disposable, give the VM 'recreate: true'");
         }
         return Stream.concat(
                         DiskReplicas.disksOf(spec).stream().map(disk -> DiskReplicas.name(spec, disk)),

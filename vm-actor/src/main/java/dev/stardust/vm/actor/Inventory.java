@@ -221,6 +221,7 @@ public final class Inventory {
         VolumeEntry known = picture.volumes().get(mount.name());
         return new VolumeEntry(self, mount.sizeMib(), mount.content())
                 .withDurability(known != null && known.replicated() != null, known == null ? null : known.minCopies())
+                .withOwner(known == null ? null : known.owner())
                 .withMountable(heldByContainers.contains(mount.name()) && (known == null || known.mountable() != null));
     }
 

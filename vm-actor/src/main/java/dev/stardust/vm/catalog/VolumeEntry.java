@@ -26,6 +26,7 @@ import java.util.stream.Stream;
  * @param copyOn id of a second host that has the same content while the volume's readers migrate; else null. See
  *     {@link ReadOnlyCopy}
  * @param minCopies 1 if a replicated volume may continue on a single copy; else null
+ * @param owner null if no deployment has claimed the volume
  */
 public record VolumeEntry(
         String host,
@@ -36,7 +37,8 @@ public record VolumeEntry(
         Boolean mountable,
         String id,
         String copyOn,
-        @JsonInclude(JsonInclude.Include.NON_NULL) Integer minCopies) {
+        @JsonInclude(JsonInclude.Include.NON_NULL) Integer minCopies,
+        @JsonInclude(JsonInclude.Include.NON_NULL) VolumeOwner owner) {
     /** A volume whose flushes need two hosts if it is replicated. */
     public VolumeEntry(
             String host,
@@ -47,7 +49,7 @@ public record VolumeEntry(
             Boolean mountable,
             String id,
             String copyOn) {
-        this(host, sizeMib, origin, unfilled, replicated, mountable, id, copyOn, null);
+        this(host, sizeMib, origin, unfilled, replicated, mountable, id, copyOn, null, null);
     }
 
     /** A volume that only one host has. */
@@ -90,29 +92,30 @@ public record VolumeEntry(
 
     /** Returns a copy with another size. */
     public VolumeEntry sized(int mib) {
-        return new VolumeEntry(host, mib, origin, unfilled, replicated, mountable, id, copyOn, minCopies);
+        return new VolumeEntry(host, mib, origin, unfilled, replicated, mountable, id, copyOn, minCopies, owner);
     }
 
     /** Returns a copy that is replicated or local. Internal: not part of the supported API. */
     public VolumeEntry withDurability(boolean isReplicated, Integer minimum) {
         return new VolumeEntry(
-                host, sizeMib, origin, unfilled, isReplicated ? true : null, mountable, id, copyOn, minimum);
+                host, sizeMib, origin, unfilled, isReplicated ? true : null, mountable, id, copyOn, minimum, owner);
     }
 
     /** Returns a copy that records whether the host has the initial content. */
     public VolumeEntry filled(boolean filled) {
         return new VolumeEntry(
-                host, sizeMib, origin, filled ? null : true, replicated, mountable, id, copyOn, minCopies);
+                host, sizeMib, origin, filled ? null : true, replicated, mountable, id, copyOn, minCopies, owner);
     }
 
     /** Returns a copy that containers can or cannot use. */
     public VolumeEntry withMountable(boolean may) {
-        return new VolumeEntry(host, sizeMib, origin, unfilled, replicated, may ? true : null, id, copyOn, minCopies);
+        return new VolumeEntry(
+                host, sizeMib, origin, unfilled, replicated, may ? true : null, id, copyOn, minCopies, owner);
     }
 
     /** Returns the entry of the volume when only another host has it. */
     public VolumeEntry movedTo(String other) {
-        return new VolumeEntry(other, sizeMib, origin, null, replicated, mountable, id, null, minCopies);
+        return new VolumeEntry(other, sizeMib, origin, null, replicated, mountable, id, null, minCopies, owner);
     }
 
     /** Returns the entry of a new volume, with an id of its own. */
@@ -122,12 +125,17 @@ public record VolumeEntry(
 
     /** Returns a copy with another id, or without one if {@code other} is null. */
     public VolumeEntry withId(String other) {
-        return new VolumeEntry(host, sizeMib, origin, unfilled, replicated, mountable, other, copyOn, minCopies);
+        return new VolumeEntry(host, sizeMib, origin, unfilled, replicated, mountable, other, copyOn, minCopies, owner);
     }
 
     /** Returns the entry with a read-only copy on another host, or without one if {@code other} is null. */
     public VolumeEntry withCopyOn(String other) {
-        return new VolumeEntry(host, sizeMib, origin, unfilled, replicated, mountable, id, other, minCopies);
+        return new VolumeEntry(host, sizeMib, origin, unfilled, replicated, mountable, id, other, minCopies, owner);
+    }
+
+    /** Returns a copy with another owner, which may be null. Internal: not part of the supported API. */
+    public VolumeEntry withOwner(VolumeOwner other) {
+        return new VolumeEntry(host, sizeMib, origin, unfilled, replicated, mountable, id, copyOn, minCopies, other);
     }
 
     /** Whether a host has the volume, or its read-only copy. */

@@ -1,5 +1,6 @@
 package dev.stardust.vm.spec;
 
+import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.vm.network.ClusterInterface;
 import java.util.ArrayList;
@@ -21,18 +22,23 @@ import java.util.stream.IntStream;
  * @param prefix the start of the names of its VMs, which the entries of the file omit; may be empty
  */
 public record DeploymentSpec(
-        String name, List<VmSpec> vms, Update update, @JsonInclude(JsonInclude.Include.NON_EMPTY) String prefix) {
+        String name,
+        List<VmSpec> vms,
+        Update update,
+        @JsonInclude(JsonInclude.Include.NON_EMPTY) String prefix,
+        @JsonIgnore VolumeScopes scopes) {
     /** The maximum number of VMs in one deployment. */
     public static final int MAX_VMS = 10_000;
 
     public DeploymentSpec {
         vms = List.copyOf(vms);
         prefix = prefix == null ? "" : prefix;
+        scopes = scopes == null ? VolumeScopes.NONE : scopes;
     }
 
     /** Creates a deployment without a prefix. */
     public DeploymentSpec(String name, List<VmSpec> vms, Update update) {
-        this(name, vms, update, "");
+        this(name, vms, update, "", VolumeScopes.NONE);
     }
 
     /** Creates a deployment without rolling updates. */
@@ -89,6 +95,9 @@ public record DeploymentSpec(
         String network = fields.text("network", null, ClusterInterface.NETWORK, ClusterInterface.NETWORK_RULE);
         FileScope file = new FileScope(
                 name, fields.flag("prefix", false), network, spreads, fields.flag("recreate", false), overrides);
+        Set<String> anonymous = fields.extension(VolumeScopes.ANONYMOUS_FIELD).stream()
+                .map(file.prefix::concat)
+                .collect(Collectors.toSet());
         fields.skipExtensions();
         fields.finish();
         if (groups.isEmpty() && !fields.has("vms")) {
@@ -147,7 +156,12 @@ public record DeploymentSpec(
                     .rules(vm.rules().toBuilder().startup(null).build())
                     .build());
         }
-        return new DeploymentSpec(name, served.size() == vms.size() ? vms : served, update, file.prefix);
+        return new DeploymentSpec(
+                name,
+                served.size() == vms.size() ? vms : served,
+                update,
+                file.prefix,
+                new VolumeScopes(file.externalVolumes, anonymous));
     }
 
     private static void requireSurgeNames(FieldReader file, List<VmSpec> vms, int surge, Set<String> taken) {

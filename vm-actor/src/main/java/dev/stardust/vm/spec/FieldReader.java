@@ -267,6 +267,16 @@ final class FieldReader {
         entries.keySet().removeIf(key -> key.startsWith("x-"));
     }
 
+    /** Returns the scalars in a list that is an extension. Other values are ignored, because extensions are free-form. */
+    List<String> extension(String field) {
+        return entries.containsKey(field) && entries.get(field).value() instanceof ListNode list
+                ? list.items().stream()
+                        .filter(Scalar.class::isInstance)
+                        .map(item -> ((Scalar) item).text())
+                        .toList()
+                : List.of();
+    }
+
     /** Reports every field that was not read as unknown, and suggests the closest known field. */
     void finish() {
         entries.values().stream().filter(entry -> !known.contains(entry.key())).forEach(entry -> {

@@ -30,6 +30,9 @@ final class FileScope {
 
     final FileServers servers = new FileServers();
 
+    /** See {@link VolumeScopes#external}. */
+    final Set<String> externalVolumes = new TreeSet<>();
+
     private final Map<Integer, Integer> portOverrides;
     private final Set<Integer> unusedOverrides;
     private final Map<String, Publisher> publishers = new HashMap<>();

@@ -18,4 +18,9 @@ public record SharedMount(
         boolean populate) {
     /** The TCP port of every file server. */
     public static final int PORT = 2049;
+
+    /** Returns the same mount of another volume. */
+    public SharedMount named(String other) {
+        return new SharedMount(other, server, path, subpath, readOnly, populate);
+    }
 }

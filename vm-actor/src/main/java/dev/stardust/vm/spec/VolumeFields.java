@@ -38,7 +38,11 @@ record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders, List<S
                 boolean shared = fields.flag("shared", false);
                 String subpath =
                         fields.text("subpath", null, SUBPATH, "a relative path without '.', '..' or double slashes");
-                VolumeMount volume = volume(fields, file.prefixOf(fields.flag("prefix", true)), shared);
+                String prefix = file.prefixOf(fields.flag("prefix", true));
+                VolumeMount volume = volume(fields, prefix, shared);
+                if (!prefix.equals(file.prefix)) {
+                    file.externalVolumes.add(volume.name());
+                }
                 path = volume.path();
                 if (shared) {
                     all.shares.add(file.servers.add(fields, volume, subpath));

@@ -157,7 +157,7 @@ public record VolumeMount(
             return this;
         }
         return new VolumeMount(
-                shortened(vm + "." + name, text -> Blake3.hash(text.getBytes(StandardCharsets.UTF_8))
+                shortened(vm + "." + name, MAX_NAME, text -> Blake3.hash(text.getBytes(StandardCharsets.UTF_8))
                         .hex()),
                 path,
                 false,
@@ -170,13 +170,18 @@ public record VolumeMount(
     }
 
     /** Returns a name of at most the maximum length. A longer one is cut, and ends with its hash. The CLI's JVM cannot run {@link Blake3}. */
-    static String shortened(String name) {
-        return shortened(name, Sha256::of);
+    public static String shortened(String name) {
+        return shortened(name, MAX_NAME);
     }
 
-    private static String shortened(String name, UnaryOperator<String> hash) {
+    /** Like {@link #shortened(String)}, with another limit. Internal: not part of the supported API. */
+    public static String shortened(String name, int maxLength) {
+        return shortened(name, maxLength, Sha256::of);
+    }
+
+    private static String shortened(String name, int maxLength, UnaryOperator<String> hash) {
         String end = "-" + hash.apply(name).substring(0, SHORT_DIGITS);
-        return name.length() <= MAX_NAME ? name : name.substring(0, MAX_NAME - end.length()) + end;
+        return name.length() <= maxLength ? name : name.substring(0, maxLength - end.length()) + end;
     }
 
     /** Returns the name of a volume that belongs to a path of a VM. Internal: not part of the supported API. */

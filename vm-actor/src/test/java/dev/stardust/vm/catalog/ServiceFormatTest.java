@@ -12,6 +12,17 @@ import org.junit.jupiter.api.Test;
 /** Holds the stored form of the values that feature levels 22 and 25 have added. */
 final class ServiceFormatTest {
     @Test
+    void theOwnerOfAVolumeHasItsGoldenText() {
+        String old = "{\"host\":\"h\",\"sizeMib\":16}";
+        VolumeEntry volume = Json.read(old, VolumeEntry.class);
+        assertEquals(new VolumeEntry("h", 16), volume);
+        assertGolden(
+                """
+                {"host":"h","sizeMib":16,"owner":{"deployment":"shop","removed":true}}""",
+                volume.withOwner(new VolumeOwner("shop", true)));
+    }
+
+    @Test
     void settingsHaveTheirGoldenText() {
         VmSpec vm = DeploymentSpec.parse(
                         "a.yaml",

@@ -8,8 +8,11 @@ import dev.stardust.ops.cli.support.TextFiles;
 import dev.stardust.ops.compose.Binds;
 import dev.stardust.ops.compose.ComposeOptions;
 import dev.stardust.ops.compose.DefaultFiles;
+import dev.stardust.ops.compose.DeployedState;
 import dev.stardust.ops.compose.StorageNotes;
 import dev.stardust.ops.compose.Translation;
+import dev.stardust.ops.resource.Nodes;
+import dev.stardust.ops.resource.Volumes;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Function;
@@ -108,15 +111,19 @@ final class DeployFiles {
      * @param name the value of {@code --name}, or null
      */
     Source read(String name) {
-        return readWith(name, deployment -> Binds.ON_HOST);
+        return readWith(name, deployment -> Binds.ON_HOST, DeployedState.empty());
     }
 
     /** Also applies the choice of {@code --binds} that the deployment remembers, unless an option overrides it. */
     Source read(String name, Supplier<ApiClient> client) {
-        return readWith(name, deployment -> BoundVolumes.remembered(client.get(), deployment));
+        return readWith(
+                name,
+                deployment -> BoundVolumes.remembered(client.get(), deployment),
+                new DeployedState(() -> client.get().ask(Volumes.LIST, null), () -> client.get()
+                        .ask(Nodes.HOSTS, null)));
     }
 
-    private Source readWith(String name, Function<String, Binds> remembered) {
+    private Source readWith(String name, Function<String, Binds> remembered, DeployedState deployed) {
         if ((binds != null && !binds.matches("host|volumes")) || (!keptBinds.isEmpty() && !"volumes".equals(binds))) {
             throw new CliException(
                     CliException.USAGE, "--binds must be host or volumes, and --keep-bind needs '--binds volumes'");
@@ -143,17 +150,19 @@ final class DeployFiles {
         if (!first.toString().equals("-")) {
             context.requirePlainJvm(); // Builders and credential helpers need the caller's process.
         }
-        Function<Binds, Translation> translate = chosen -> Translation.of(new ComposeOptions(
-                files,
-                context.path(""),
-                context.environment(),
-                envFiles,
-                profiles,
-                name,
-                "container".equals(runtime),
-                file -> file.equals(first) ? text : TextFiles.read(file),
-                false,
-                chosen));
+        Function<Binds, Translation> translate = chosen -> Translation.of(
+                new ComposeOptions(
+                        files,
+                        context.path(""),
+                        context.environment(),
+                        envFiles,
+                        profiles,
+                        name,
+                        "container".equals(runtime),
+                        file -> file.equals(first) ? text : TextFiles.read(file),
+                        false,
+                        chosen),
+                deployed);
         Translation asGiven = translate.apply(new Binds(
                 "volumes".equals(binds),
                 keptBinds.stream()

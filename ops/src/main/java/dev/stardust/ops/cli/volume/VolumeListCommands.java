@@ -21,6 +21,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.StringJoiner;
+import java.util.function.Predicate;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -173,9 +174,17 @@ final class VolumeListCommands {
         @Option(names = "--snapshots", description = "List volume snapshots instead of volumes.")
         private boolean snapshots;
 
+        @Option(
+                names = {"-f", "--filter"},
+                paramLabel = "KEY=VALUE",
+                description =
+                        "Show only the volumes that no VM has (dangling=true), that a VM has (dangling=false), or that were created for a deployment (deployment=NAME). Repeatable.")
+        private List<String> filters = List.of();
+
         @Override
         JsonNode here(LocalStore local) throws IOException {
             StoreOrClusterAction.requireCluster(snapshots, "--snapshots");
+            StoreOrClusterAction.requireCluster(!filters.isEmpty(), "--filter");
             ArrayNode all = ApiClient.JSON.createArrayNode();
             for (String name : local.volumes().names()) {
                 VolumeInfo info = local.volumes().info(name);
@@ -186,9 +195,34 @@ final class VolumeListCommands {
 
         @Override
         protected JsonNode fetch(ApiClient client) {
-            return snapshots
-                    ? client.tree(Volumes.SNAPSHOTS, null, "")
-                    : withUsage(client, client.tree(Volumes.LIST, null, ""));
+            if (snapshots && !filters.isEmpty()) {
+                throw new CliException(CliException.USAGE, "--filter applies only to volumes: omit it, or --snapshots");
+            }
+            if (snapshots) {
+                return client.tree(Volumes.SNAPSHOTS, null, "");
+            }
+            Predicate<JsonNode> shown = filters.stream().map(Ls::filter).reduce(any -> true, Predicate::and);
+            return withUsage(
+                    client,
+                    ApiClient.JSON
+                            .createArrayNode()
+                            .addAll(client.tree(Volumes.LIST, null, "")
+                                    .valueStream()
+                                    .filter(shown)
+                                    .toList()));
+        }
+
+        private static Predicate<JsonNode> filter(String text) {
+            if (text.matches("dangling=(true|false)")) {
+                return volume -> text.equals("dangling=" + volume.path("vms").isEmpty());
+            }
+            if (text.matches("deployment=.+")) {
+                return volume ->
+                        text.equals("deployment=" + volume.path("deployment").asText(""));
+            }
+            throw new CliException(
+                    CliException.USAGE,
+                    "invalid --filter '" + text + "': use dangling=true, dangling=false or deployment=NAME");
         }
 
         @Override
@@ -216,7 +250,8 @@ final class VolumeListCommands {
         }
 
         private static void showCluster(PrintWriter out, JsonNode volumes) {
-            TextTable table = new TextTable("NAME", "HOST", "SIZE", "VMS", "DURABILITY", "COPIES", "USED");
+            TextTable table =
+                    new TextTable("NAME", "HOST", "SIZE", "VMS", "DURABILITY", "COPIES", "USED", "DEPLOYMENT");
             for (JsonNode v : volumes) {
                 StringJoiner vms = new StringJoiner(", ").setEmptyValue("-");
                 v.path("vms").forEach(vm -> vms.add(vm.asText()));
@@ -227,7 +262,9 @@ final class VolumeListCommands {
                         vms.toString(),
                         v.path("durability").asText("-"),
                         v.at("/copies/state").asText("-"),
-                        v.has("usedPercent") ? v.path("usedPercent").asInt() + "%" : "-");
+                        v.has("usedPercent") ? v.path("usedPercent").asInt() + "%" : "-",
+                        v.path("deployment").asText("-")
+                                + (v.path("deploymentRemoved").asBoolean() ? " (removed)" : ""));
             }
             table.print(out);
         }

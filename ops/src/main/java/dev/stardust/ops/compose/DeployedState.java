@@ -1,0 +1,72 @@
+package dev.stardust.ops.compose;
+
+import dev.stardust.ops.resource.Nodes;
+import dev.stardust.ops.resource.Volumes.Volume;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.spec.FileServers;
+import dev.stardust.vm.spec.VolumeMount;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Supplier;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+
+/** The facts about a cluster that decide how a project's volumes are translated. Each is requested on first use. */
+public final class DeployedState {
+    private static final Pattern LATER_REPLICA = Pattern.compile(".+(-(?:[2-9]|[1-9][0-9]+))");
+
+    private final Supplier<Volume[]> volumeSource;
+    private final Supplier<Nodes.Host[]> hostSource;
+    private List<Volume> volumes;
+    private Boolean upgraded;
+
+    public DeployedState(Supplier<Volume[]> volumes, Supplier<Nodes.Host[]> hosts) {
+        volumeSource = volumes;
+        hostSource = hosts;
+    }
+
+    /** Returns the state of a new cluster, for a translation that has no node. */
+    public static DeployedState empty() {
+        return new DeployedState(() -> new Volume[0], () -> new Nodes.Host[0]);
+    }
+
+    /** A leader of 0.4 does not stop a service for a job that needs its volume. */
+    boolean supportsTurns() {
+        if (upgraded == null) {
+            upgraded = Stream.of(hostSource.get())
+                    .filter(host -> host.state().equals("alive"))
+                    .allMatch(host -> host.level() != null && host.level() >= HostEntry.SAFE_DEFAULTS_LEVEL);
+        }
+        return upgraded;
+    }
+
+    /**
+     * Whether the replicas of a service have separate volumes, as they had by default in 0.4. Sharing the first would hide the data
+     * of the others.
+     *
+     * @param others the names of the project's other volumes
+     */
+    boolean isSplit(String deployment, String name, Set<String> others) {
+        if (volumes == null) {
+            volumes = List.of(volumeSource.get());
+        }
+        if (volumes.stream().anyMatch(volume -> volume.vms().contains(FileServers.nameFor(name)))) {
+            return false;
+        }
+        return volumes.stream()
+                .filter(volume -> !others.contains(volume.name()))
+                .filter(volume ->
+                        volume.deployment() == null || volume.deployment().equals(deployment))
+                .anyMatch(volume -> volume.vms().isEmpty()
+                        ? isOfReplica(volume, name, "-2")
+                        : volume.vms().stream()
+                                .map(LATER_REPLICA::matcher)
+                                .anyMatch(vm -> vm.matches()
+                                        && vm.group().startsWith(deployment + "-")
+                                        && isOfReplica(volume, name, vm.group(1))));
+    }
+
+    private static boolean isOfReplica(Volume volume, String name, String suffix) {
+        return volume.name().equals(VolumeMount.shortened(name + suffix));
+    }
+}
