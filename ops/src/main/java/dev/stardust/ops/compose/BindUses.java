@@ -23,7 +23,7 @@ final class BindUses {
 
     private static final Pattern TIME_ZONE = Pattern.compile("/etc/(localtime|timezone|TZ)|/usr/share/zoneinfo(/.*)?");
 
-    private record Use(boolean writes, boolean replicated) {}
+    private record Use(String service, boolean writes, boolean replicated) implements Turns.Use {}
 
     private final Translation translation;
     private final Map<Path, List<Use>> paths = new TreeMap<>();
@@ -41,16 +41,14 @@ final class BindUses {
                     .map()
                     .values()
                     .forEach(mount ->
-                            project.findings.attempt("services." + name + ".volumes", () -> add(service, mount)));
+                            project.findings.attempt("services." + name + ".volumes", () -> add(name, service, mount)));
         }
     }
 
-    private void add(Value service, Value mount) {
+    private void add(String name, Value service, Value mount) {
         if (mount.get("type").string().equals("bind") && !isTimeZone(Path.of(mount.get("source").text))) {
             paths.computeIfAbsent(Path.of(mount.get("source").text), key -> new ArrayList<>())
-                    .add(new Use(
-                            !mount.get("read_only").flag(false),
-                            ServiceEntry.replicas(service).number(1) > 1));
+                    .add(new Use(name, !mount.get("read_only").flag(false), ServiceEntry.isReplicated(service)));
         }
     }
 
@@ -108,13 +106,21 @@ final class BindUses {
                 && kept.stream().noneMatch(path -> path.startsWith(root));
     }
 
-    /** Only a path with a single writable mount can be a disk of its VM. */
+    /** A path can be an ordinary volume if it has a single writable mount, or if a job prepares it for other services. */
     boolean needsServer(Path root) {
         List<Use> uses = paths.keySet().stream()
                 .filter(path -> path.startsWith(root)
                         || (root.startsWith(path) && writtenAround(root).isPresent()))
                 .flatMap(path -> paths.get(path).stream())
                 .toList();
-        return uses.size() != 1 || !uses.get(0).writes || uses.get(0).replicated;
+        if (uses.size() == 1) {
+            return !uses.get(0).writes || uses.get(0).replicated;
+        }
+        Turns turns = translation.turns;
+        return !uses.equals(paths.get(root))
+                || Files.isRegularFile(root)
+                || uses.stream().map(Use::service).distinct().count() < uses.size()
+                || !turns.haveWritingJob(uses)
+                || !turns.arePossible(uses);
     }
 }

@@ -18,7 +18,7 @@ final class StorageUses {
     private final Turns turns;
 
     StorageUses(Translation translation) {
-        turns = new Turns(translation);
+        turns = translation.turns;
         Project project = translation.project;
         for (String name : translation.entries.keySet()) {
             Value service = project.services().get(name);

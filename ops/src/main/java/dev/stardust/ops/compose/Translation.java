@@ -43,6 +43,7 @@ public final class Translation {
     final boolean uploaded;
     final BoundVolumeNames volumeNames;
     final DeployedState deployed;
+    final Turns turns = new Turns(this);
     final List<ServiceImage> images = new ArrayList<>();
     final List<String> limits = new ArrayList<>();
     final Set<Path> hostPaths = new TreeSet<>();

@@ -171,6 +171,17 @@ final class MountsTest {
         assertEquals("a v shared, b v shared ro", mounts(translate("volumes: ['v:/x']", reader)));
     }
 
+    @Test
+    void aJobTakesTurnsOnTheVolumeOfABoundDirectory() {
+        binds = new Binds(true, Set.of());
+        String job = "volumes: ['./d:/x']";
+
+        assertEquals("a bind.d, b bind.d", mounts(translate(job, job + ", " + after("a"))));
+        assertEquals("a bind.d, b bind.d ro", mounts(translate(job, "volumes: ['./d:/x:ro'], " + after("a"))));
+        assertEquals(
+                "a bind.d shared, b bind.d/in shared", mounts(translate(job, "volumes: ['./d/in:/x'], " + after("a"))));
+    }
+
     private String ofReplicas() {
         return mounts(translate("scale: 2, volumes: ['v:/x', /y]", ""));
     }
