@@ -67,6 +67,8 @@ final class NodePair implements AutoCloseable {
                 folder.resolve(name).toString(),
                 "--name",
                 name,
+                // Creating keys and TLS sessions is slow on emulated CPUs, and other tests cover it.
+                "--insecure",
                 // Only KVM is available here, and probing for it would take half a minute.
                 "--hypervisor",
                 "kvm",
