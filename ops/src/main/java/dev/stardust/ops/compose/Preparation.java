@@ -10,6 +10,7 @@ import java.util.Comparator;
 import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
@@ -108,6 +109,7 @@ public final class Preparation {
                 .toList()) {
             complete &= image.build() == null ? provideByPull(image) : provideByBuild(image);
         }
+        requireBorrowedVolumes();
         Set<String> notes = new LinkedHashSet<>();
         for (StoredValue value : compose.values()) {
             Secrets.Stored stored = cluster.stage(value, mode.includes(Mode.PLAN));
@@ -115,6 +117,15 @@ public final class Preparation {
             notes.addAll(stored.notes());
         }
         return new Result(complete, List.copyOf(notes));
+    }
+
+    private void requireBorrowedVolumes() {
+        for (BorrowedMounts borrowed : compose.project.borrowedMounts) {
+            compose.images().stream()
+                    .filter(image -> image.service().equals(borrowed.lender()))
+                    .forEach(image -> borrowed.requireShared(Objects.requireNonNullElse(
+                            cluster.seek(image.name(), false).volumes(), List.of())));
+        }
     }
 
     private void requireVolumes() {

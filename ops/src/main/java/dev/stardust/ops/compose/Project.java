@@ -29,6 +29,7 @@ final class Project {
     final String name;
     final Value root;
 
+    final List<BorrowedMounts> borrowedMounts = new ArrayList<>();
     private final ComposeOptions options;
     private final Interpolation interpolation;
     private final Map<String, String> variables = new HashMap<>();
@@ -133,11 +134,7 @@ final class Project {
             service.get("depends_on")
                     .entries
                     .putIfAbsent(parts[0], source.newMap().put("condition", "service_started"));
-            findings.warn(
-                    source.at,
-                    "services." + key + ".volumes_from",
-                    "only the mounts in the file are shared, and not those that the image of " + parts[0]
-                            + " declares");
+            borrowedMounts.add(new BorrowedMounts(source, service, parts[0]));
             Value mounts = service.has("volumes") ? service.get("volumes") : service.newMap();
             services()
                     .get(parts[0])

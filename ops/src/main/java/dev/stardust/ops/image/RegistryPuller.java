@@ -75,7 +75,7 @@ public final class RegistryPuller {
         Map<String, ImageEntry> all = picture.all(Kind.IMAGES);
         ImageEntry local = remote ? null : all.get(name);
         if (local != null && local.reference() == null) {
-            return new Sought(name, null, name, List.of(), true, "");
+            return new Sought(name, null, name, List.of(), true, "", local.declaredVolumes());
         }
         Registries registries = settings.registries();
         Reference reference = registries.reference(local == null ? name : local.reference());
@@ -84,15 +84,17 @@ public final class RegistryPuller {
                 .map(Map.Entry::getKey)
                 .findFirst()
                 .orElse(null);
+        String found = local == null ? here : name;
         return new Sought(
-                local == null ? here : name,
+                found,
                 reference.toString(),
                 reference.imageName(),
                 registries.sources(reference, false).stream()
                         .map(Source::toString)
                         .toList(),
                 local != null || registries.tell(name),
-                EditDistance.hint(reference.imageName(), all.keySet()));
+                EditDistance.hint(reference.imageName(), all.keySet()),
+                found == null ? List.of() : all.get(found).declaredVolumes());
     }
 
     private static boolean isOf(ImageEntry image, Reference reference) {

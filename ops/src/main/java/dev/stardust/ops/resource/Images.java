@@ -200,9 +200,16 @@ public final class Images {
      * @param sources the repositories that it would be pulled from, mirrors first
      * @param told whether the name or a node setting specifies the registry, as opposed to Docker's default
      * @param hint a suggestion of a similar name to append to an error message; may be empty
+     * @param volumes the paths of the {@code VOLUME}s of {@code image}; missing from an older node
      */
     public record Sought(
-            String image, String reference, String name, List<String> sources, boolean told, String hint) {}
+            String image,
+            String reference,
+            String name,
+            List<String> sources,
+            boolean told,
+            String hint,
+            List<String> volumes) {}
 
     /** Credentials for an image registry: a user and password, or a Docker identity token. */
     public record Login(String user, String password, String identityToken) {

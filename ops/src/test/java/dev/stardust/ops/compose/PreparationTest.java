@@ -12,6 +12,7 @@ import dev.stardust.ops.compose.Preparation.Mode;
 import dev.stardust.ops.resource.Images.Sought;
 import dev.stardust.ops.resource.Secrets;
 import dev.stardust.ops.resource.Volumes;
+import dev.stardust.vm.spec.SpecException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -146,6 +147,17 @@ class PreparationTest {
         assertEquals(List.of("pull near"), cluster.changes);
     }
 
+    @Test
+    void volumesFromNeverHidesAVolumeOfTheImage() throws IOException {
+        cluster.images.put("database", null);
+        String services = "db: {image: database%s}, backup: {image: database, volumes_from: [db]}";
+        String why = assertThrows(SpecException.class, () -> prepare(Mode.DEPLOY, services.formatted("")))
+                .getMessage();
+        assertTrue(why.contains("add '- /data' to the volumes of db"), why);
+        assertTrue(
+                prepare(Mode.DEPLOY, services.formatted(", volumes: [/data/]")).complete());
+    }
+
     private static final class FakeCluster implements Preparation.Cluster, Preparation.Workstation {
         /** The reference of each image, which is null for a built or loaded one. */
         final Map<String, String> images = new HashMap<>();
@@ -163,14 +175,21 @@ class PreparationTest {
         @Override
         public Sought seek(String name, boolean remote) {
             if (!remote && images.containsKey(name)) {
-                return new Sought(name, images.get(name), name, List.of(), true, "");
+                return new Sought(
+                        name,
+                        images.get(name),
+                        name,
+                        List.of(),
+                        true,
+                        "",
+                        name.equals("database") ? List.of("/data") : List.of());
             }
             Reference reference = Reference.parse(name, "docker.io");
             String pulled = images.keySet().stream()
                     .filter(image -> reference.toString().equals(images.get(image)))
                     .findFirst()
                     .orElse(null);
-            return new Sought(pulled, reference.toString(), reference.imageName(), List.of(), true, "");
+            return new Sought(pulled, reference.toString(), reference.imageName(), List.of(), true, "", List.of());
         }
 
         @Override

@@ -1,5 +1,8 @@
 package dev.stardust.vm.catalog;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.MissingNode;
+import dev.stardust.vm.spec.ImageDeclarations;
 import java.util.List;
 
 /**
@@ -81,5 +84,17 @@ public record ImageEntry(
                         boot.args(),
                         boot.workload()),
                 origin);
+    }
+
+    /** Returns the field {@code config} of its OCI configuration, or a missing node. */
+    JsonNode config() {
+        return origin == null || origin.metadata() == null
+                ? MissingNode.getInstance()
+                : origin.metadata().path("config");
+    }
+
+    /** Returns the paths of its {@code VOLUME}s. */
+    public List<String> declaredVolumes() {
+        return List.copyOf(ImageDeclarations.volumePaths(config().path("Volumes")));
     }
 }

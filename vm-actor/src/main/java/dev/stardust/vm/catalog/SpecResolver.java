@@ -1,7 +1,5 @@
 package dev.stardust.vm.catalog;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.MissingNode;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.catalog.ResolvedSpec.Disk;
@@ -49,7 +47,7 @@ final class SpecResolver {
         VmSpec spec = asked.disks().isEmpty()
                 ? asked
                 : ImageDeclarations.applied(
-                        asked, config(images.get(asked.disks().get(0).image())));
+                        asked, images.get(asked.disks().get(0).image()).config());
         ImageBoot start = spec.base() == null ? start(spec, images) : null;
         List<Disk> disks = new ArrayList<>();
         for (VmSpec.Disk disk : spec.disks()) {
@@ -78,12 +76,6 @@ final class SpecResolver {
                     .build();
         }
         return fromBase(spec, find("base", spec.base(), bases, spec.name()));
-    }
-
-    private static JsonNode config(ImageEntry image) {
-        return image.origin() == null || image.origin().metadata() == null
-                ? MissingNode.getInstance()
-                : image.origin().metadata().path("config");
     }
 
     private static ImageLinux linux(VmSpec spec, ImageBoot start, Map<String, ImageEntry> images, Kernels kernels) {

@@ -59,13 +59,18 @@ public final class ImageDeclarations {
                 : (int) Math.min(Math.ceil(nanoseconds.asLong() / 1e9), WorkloadFields.MAX_SECONDS);
     }
 
-    private static List<VolumeMount> volumes(VmSpec vm, JsonNode declared) {
+    /** Returns the paths in the field {@code Volumes} of an image's configuration that can get a volume. */
+    public static Set<String> volumePaths(JsonNode declared) {
         Set<String> paths = new TreeSet<>();
         declared.fieldNames().forEachRemaining(path -> paths.add(path.replaceFirst("/+$", "")));
         // /var/run is a link to /run, which is in memory.
-        paths.removeIf(path -> !VolumeMount.wrongPath(path).isEmpty()
-                || (path + "/").startsWith("/var/run/")
-                || vm.workload().guest().hides(path));
+        paths.removeIf(path -> !VolumeMount.wrongPath(path).isEmpty() || (path + "/").startsWith("/var/run/"));
+        return paths;
+    }
+
+    private static List<VolumeMount> volumes(VmSpec vm, JsonNode declared) {
+        Set<String> paths = volumePaths(declared);
+        paths.removeIf(vm.workload().guest()::hides);
         vm.extras().mountPoints().forEach(paths::remove);
         vm.workload().secretUses().stream()
                 .filter(use -> use.file() != null)
