@@ -66,12 +66,14 @@ final class BootPlan {
                 && !vm.spec().extras().replicatesDisks();
     }
 
-    /** Gives the entry of a VM that is about to boot its {@link DefaultReplication}. Never fails: the VM then boots without it. */
+    /** Gives the entry of a VM that is about to boot its {@link DefaultReplication}. Completes once this node sees that. Never fails: the VM then boots without it. */
     static CompletionStage<?> replicateDisks(Catalog catalog, String host, VmRecord vm) {
         return replicating(catalog.now(), host, vm).then().isEmpty()
                 ? CompletableFuture.completedStage(null)
-                : inTime(REPLICATING.run(() -> catalog.change(
-                                "replicating the disks of VM " + vm.name(), now -> replicating(now, host, vm))))
+                : inTime(REPLICATING
+                                .run(() -> catalog.change(
+                                        "replicating the disks of VM " + vm.name(), now -> replicating(now, host, vm)))
+                                .thenCompose(done -> catalog.current()))
                         .exceptionally(failure -> null);
     }
 
