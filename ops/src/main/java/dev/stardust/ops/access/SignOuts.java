@@ -1,5 +1,6 @@
 package dev.stardust.ops.access;
 
+import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -15,7 +16,6 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
 /**
@@ -23,7 +23,7 @@ import java.util.function.Supplier;
  * cluster state accepts it. Thread-safe.
  */
 public final class SignOuts {
-    private static final int RETRY_S = 10;
+    private static final int RETRY_MS = 10_000;
 
     private final Supplier<Optional<Catalog>> catalog;
 
@@ -61,8 +61,7 @@ public final class SignOuts {
                         .orElseGet(() -> CompletableFuture.completedStage(null)))
                 .whenComplete((stored, failure) -> {
                     if (failure != null && Instant.now().isBefore(expires)) {
-                        CompletableFuture.delayedExecutor(RETRY_S, TimeUnit.SECONDS)
-                                .execute(() -> share(token, expires));
+                        Background.shared().after("sign-out", RETRY_MS, () -> share(token, expires));
                     }
                 });
     }

@@ -42,6 +42,10 @@ public record NodeConfig(Settings settings) {
         return settings.data().resolve(settings.tokenFile());
     }
 
+    public boolean isInsecure() {
+        return settings.insecure();
+    }
+
     public boolean needsTls() {
         return settings.needsTls();
     }

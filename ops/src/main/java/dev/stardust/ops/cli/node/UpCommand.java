@@ -176,9 +176,7 @@ public final class UpCommand implements Callable<Integer> {
     }
 
     private void requireSafeToken(JoinTarget target, NodeConfig wanted) throws IOException {
-        if (!target.hasJoinToken()
-                && !HostAddresses.isOwn(target.host())
-                && !wanted.settings().insecure()) {
+        if (!target.hasJoinToken() && !HostAddresses.isOwn(target.host()) && !wanted.isInsecure()) {
             throw new CliException(
                     CliException.USAGE,
                     "the token is not a join token: run 'stardust up' on " + join
