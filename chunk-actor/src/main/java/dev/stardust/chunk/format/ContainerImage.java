@@ -17,6 +17,7 @@ import java.util.List;
 final class ContainerImage {
     private static final ObjectMapper JSON = new ObjectMapper();
     private static final int MAX_LAYERS = 1000;
+    private static final int HASH_BUFFER_BYTES = 64 << 10;
 
     private final String name;
     private final ArchiveFiles files;
@@ -90,6 +91,23 @@ final class ContainerImage {
             packed.transferTo(OutputStream.nullOutputStream());
             check(what, layer.packed(), packed);
             return check(what, layer.unpacked(), unpacked);
+        }
+    }
+
+    /** Returns the SHA-256 of a layer's tar, without parsing it. */
+    String diffId(Layer layer) throws IOException {
+        try (InputStream packed = files.open(layer.file());
+                DigestInputStream tar = new DigestInputStream(Compressed.unpacked(packed), Sha256.begin())) {
+            byte[] buffer = new byte[HASH_BUFFER_BYTES];
+            long total = 0;
+            for (int read = 0; read >= 0; read = tar.read(buffer)) {
+                total += read;
+                if (total > ArchiveImage.MAX_BYTES) {
+                    throw new BadArchiveException(name + ", layer " + layer.file() + " exceeds the limit of "
+                            + ArchiveImage.MAX_BYTES + " bytes");
+                }
+            }
+            return Sha256.end(tar.getMessageDigest());
         }
     }
 

@@ -8,13 +8,16 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 
 /**
  * Finds layers that were converted before, in the tables of the images that this cluster built. Only their diff ids
- * were computed from content. Not thread safe.
+ * were computed from content. A new image gets such a layer only if it has the layer's tar, or if its repository has
+ * supplied that tar before. Otherwise it could read a private layer by naming its diff id. Not thread safe.
  *
  * <p>Internal: not part of the supported API.
  */
@@ -23,18 +26,30 @@ public final class KnownLayers {
 
     private final ChunkTier chunks;
     private final Map<String, Location> byIds = new HashMap<>();
+    private final Set<String> supplied = new HashSet<>();
     private final Map<ChunkId, Manifest> disks = new HashMap<>();
 
     public KnownLayers(ChunkTier chunks) {
         this.chunks = chunks;
     }
 
-    /** Adds the layers of an image, given the ids of its manifest and of the chunk with its table. */
-    public void add(ChunkId disk, ChunkId table) {
+    /**
+     * Adds the layers of an image, given the ids of its manifest and of the chunk with its table.
+     *
+     * @param sameRepository whether that image was pulled from the repository of the new image
+     */
+    public void add(ChunkId disk, ChunkId table, boolean sameRepository) {
         try {
-            LayerTable.parse(ByteBuffer.wrap(chunks.fetch(table)), Manifest.MAX_SIZE_BYTES)
-                    .ifPresent(found -> found.layers()
-                            .forEach(layer -> byIds.put(layer.diffId() + layer.context(), new Location(disk, layer))));
+            List<LayerTable.Layer> layers = LayerTable.parse(
+                            ByteBuffer.wrap(chunks.fetch(table)), Manifest.MAX_SIZE_BYTES)
+                    .map(LayerTable::layers)
+                    .orElse(List.of());
+            for (LayerTable.Layer layer : layers) {
+                byIds.put(layer.diffId() + layer.context(), new Location(disk, layer));
+                if (sameRepository) {
+                    supplied.add(layer.diffId());
+                }
+            }
         } catch (IOException e) {
             // A damaged image must not block imports. Its layers are converted again.
         }
@@ -42,7 +57,12 @@ public final class KnownLayers {
 
     /** Returns whether an import needs no tar for the layer at this index. The diff ids are in hex, lowest first. */
     public boolean has(List<String> diffIds, int index) {
-        return find(diffIds.get(index), diffIds.subList(0, index)).isPresent();
+        return wasSupplied(diffIds.get(index))
+                && find(diffIds.get(index), diffIds.subList(0, index)).isPresent();
+    }
+
+    boolean wasSupplied(String diffId) {
+        return supplied.contains(diffId);
     }
 
     Optional<StoredLayer> find(String diffId, List<String> lower) {

@@ -16,7 +16,7 @@ import java.util.stream.IntStream;
  *
  * <p>Internal: not part of the supported API.
  *
- * @param reusedLayers the number of layers that were stored already, and were not read
+ * @param reusedLayers the number of layers that were stored already, and were not converted
  */
 public record LayeredImport(ImportResult disk, ContainerConfig config, int layers, int reusedLayers) {
     /** Returns whether the path is an OCI image layout or a {@code docker save} archive. */
@@ -63,8 +63,11 @@ public record LayeredImport(ImportResult disk, ContainerConfig config, int layer
             int reused = 0;
             long unpackedBytes = 0;
             for (int i = 0; i < count; i++) {
-                Optional<StoredLayer> stored = known.find(claimed.get(i), stack.diffIds());
-                if (stored.isPresent()) {
+                String diffId = claimed.get(i);
+                Optional<StoredLayer> stored = known.find(diffId, stack.diffIds());
+                if (stored.isPresent()
+                        && (known.wasSupplied(diffId)
+                                || image.diffId(parts.layers().get(i)).equals(diffId))) {
                     stack.add(stored.get());
                     reused++;
                     continue;

@@ -22,6 +22,9 @@ import java.util.stream.Stream;
 /**
  * A directory that caches downloaded container image layers by SHA-256. An incomplete download ends in {@code .part}
  * and is resumed. The least recently used layers are evicted first.
+ *
+ * <p>An image must not get a private layer by naming its digest. So a layer serves only the image registry that has sent
+ * it, and only once that registry confirms that the image's repository has the layer.
  */
 public final class LayerCache {
     private static final String PART = ".part";
@@ -42,16 +45,18 @@ public final class LayerCache {
     /**
      * Provides a layer, and downloads it if it is not cached.
      *
-     * @param registries the registries to try, in order
+     * @param host the image registry in the image's name
+     * @param registries that registry and its mirrors, in the order in which to try them
      * @param to becomes a hard link to the layer's file
      * @param added receives progress in bytes
      */
-    void get(Blob blob, List<RegistryClient> registries, Path to, LongConsumer added) throws IOException {
-        lock(blob.hex());
+    void get(Blob blob, String host, List<RegistryClient> registries, Path to, LongConsumer added) throws IOException {
+        String name = fileName(blob, host);
+        lock(name);
         try {
             Files.createDirectories(folder);
-            Path whole = folder.resolve(blob.hex());
-            if (isComplete(whole, blob)) {
+            Path whole = folder.resolve(name);
+            if (isComplete(whole, blob) && isOffered(blob, registries)) {
                 added.accept(blob.size());
             } else {
                 fetch(blob, registries, whole, added);
@@ -59,8 +64,25 @@ public final class LayerCache {
             Files.setLastModifiedTime(whole, FileTime.fromMillis(System.currentTimeMillis()));
             Files.createLink(to, whole);
         } finally {
-            unlock(blob.hex());
+            unlock(name);
         }
+    }
+
+    static String fileName(Blob blob, String host) {
+        return blob.hex() + "-" + Sha256.of(host);
+    }
+
+    private static boolean isOffered(Blob blob, List<RegistryClient> registries) throws IOException {
+        for (RegistryClient registry : registries) {
+            try {
+                if (registry.has(blob)) {
+                    return true;
+                }
+            } catch (ClusterException e) {
+                // The download reports the error, unless another registry has the layer.
+            }
+        }
+        return false;
     }
 
     /** Two images may have the same layer: the second waits. */
@@ -87,9 +109,10 @@ public final class LayerCache {
     }
 
     private void fetch(Blob blob, List<RegistryClient> registries, Path whole, LongConsumer added) throws IOException {
-        Path part = folder.resolve(blob.hex() + PART);
+        Path part = folder.resolve(whole.getFileName() + PART);
         long resumed = Files.exists(part) ? Files.size(part) : 0;
-        if (resumed > blob.size()) {
+        // A complete file would need no request, which the registry could refuse.
+        if (resumed > 0 && resumed >= blob.size()) {
             Files.delete(part);
             resumed = 0;
         }
@@ -127,12 +150,13 @@ public final class LayerCache {
     }
 
     /** Returns the bytes of these blobs that still have to be downloaded. */
-    long missing(List<Blob> blobs) throws IOException {
+    long missing(List<Blob> blobs, String host) throws IOException {
         long bytes = 0;
         for (Blob blob : blobs) {
-            Path part = folder.resolve(blob.hex() + PART);
+            String name = fileName(blob, host);
+            Path part = folder.resolve(name + PART);
             long here = Files.exists(part) ? Math.min(Files.size(part), blob.size()) : 0;
-            bytes += Files.exists(folder.resolve(blob.hex())) ? 0 : blob.size() - here;
+            bytes += Files.exists(folder.resolve(name)) ? 0 : blob.size() - here;
         }
         return bytes;
     }

@@ -119,6 +119,12 @@ public record Reference(String registry, String repository, String tag, String d
         return name.substring(0, MAX_IMAGE_NAME - HASH_DIGITS - 1).replaceAll("-$", "") + "-" + hash;
     }
 
+    /** Returns whether a fully qualified reference, which may be null, names an image in the same repository. */
+    public boolean sharesRepositoryWith(String other) {
+        String name = registry + "/" + repository;
+        return other != null && (other.startsWith(name + ":") || other.startsWith(name + "@"));
+    }
+
     /** Returns the fully qualified reference, which {@link #parse} reads identically with any default registry. */
     @Override
     public String toString() {

@@ -187,7 +187,7 @@ public final class RemoteImage {
             throw new BadArchiveException(reference + " is too large: it has " + layers.size() + " layers and " + total
                     + " bytes, but the limits are " + MAX_LAYERS + " layers and " + ArchiveImage.MAX_BYTES + " bytes");
         }
-        long missing = cache.missing(List.copyOf(layers));
+        long missing = cache.missing(List.copyOf(layers), reference.registry());
         if (cache.lacks(missing)) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
@@ -215,6 +215,7 @@ public final class RemoteImage {
                 all.add(threads.submit(() -> {
                     cache.get(
                             layer,
+                            reference.registry(),
                             registries,
                             blobs.resolve(layer.hex()),
                             n -> progress.bytes(done.addAndGet(n), total));

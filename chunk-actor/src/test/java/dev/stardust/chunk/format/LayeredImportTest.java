@@ -59,7 +59,7 @@ class LayeredImportTest {
     private LayeredImport store(Path source) throws IOException {
         LayeredImport image = LayeredImport.store(source, "image", known, store, dir, Progress.NONE)
                 .orElseThrow();
-        known.add(image.disk().root(), image.disk().manifest().id(0));
+        known.add(image.disk().root(), image.disk().manifest().id(0), false);
         return image;
     }
 

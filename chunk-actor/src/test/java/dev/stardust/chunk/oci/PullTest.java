@@ -20,6 +20,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
@@ -90,7 +91,7 @@ class PullTest {
             ImportResult first = LayeredImport.store(pull(null), "first", known, store, dir, Progress.NONE)
                     .orElseThrow()
                     .disk();
-            known.add(first.root(), first.manifest().id(0));
+            known.add(first.root(), first.manifest().id(0), true);
             registry.image("1", "amd64", base, added);
             Path layout = dir.resolve("second");
 
@@ -103,6 +104,66 @@ class PullTest {
                     LayeredImport.store(layout, "second", known, store, dir, Progress.NONE)
                             .orElseThrow()
                             .reusedLayers());
+        }
+    }
+
+    private Path cached(byte[] blob) {
+        return dir.resolve("layers").resolve(LayerCache.fileName(Blob.of(blob), registry.host()));
+    }
+
+    @Test
+    void convertedLayerOfAnotherRepositoryMustBeSupplied() throws IOException {
+        byte[] hidden = new byte[1024]; // Empty tars.
+        byte[] own = new byte[2048];
+        try (ChunkStore store = ChunkStore.open(dir.resolve("chunks"))) {
+            KnownLayers known = new KnownLayers(store);
+            registry.image("1", "amd64", hidden);
+            ImportResult first = LayeredImport.store(pull(null), "first", known, store, dir, Progress.NONE)
+                    .orElseThrow()
+                    .disk();
+            known.add(first.root(), first.manifest().id(0), false);
+
+            for (byte[] supplied : List.of(own, hidden)) {
+                byte[] config = MockRegistry.JSON.writeValueAsBytes(Map.of(
+                        "os",
+                        "linux",
+                        "architecture",
+                        "amd64",
+                        "rootfs",
+                        Map.of("diff_ids", List.of(Blob.of(hidden).digest()))));
+                registry.manifest(
+                        "1",
+                        MockRegistry.MANIFEST,
+                        MockRegistry.JSON.writeValueAsBytes(Map.of(
+                                "config", registry.blob("application/vnd.oci.image.config.v1+json", config),
+                                "layers", List.of(registry.blob("tar", supplied)))));
+                Path layout = dir.resolve("claim-" + supplied.length);
+                RemoteImage.find(registry.reference(), List.of(registry.source()), Map.of(), layout)
+                        .fetch(cache, known, Progress.NONE);
+                LayeredImport image = LayeredImport.store(layout, "second", known, store, dir, Progress.NONE)
+                        .orElseThrow();
+                assertEquals(Arrays.equals(supplied, hidden) ? 1 : 0, image.reusedLayers());
+            }
+        }
+        assertTrue(registry.reference().sharesRepositoryWith(registry.host() + "/team/app:2"));
+        assertFalse(registry.reference().sharesRepositoryWith(registry.host() + "/team/app2:1"));
+    }
+
+    @Test
+    void cachedLayerServesOnlyRepositoriesOfItsRegistryThatHaveIt() throws IOException {
+        registry.image("1", "amd64", layer);
+        pull(null);
+        String path = "/v2/team/app/blobs/" + Blob.of(layer).digest();
+        registry.files.remove(path);
+        assertThrows(ClusterException.class, () -> pull(null));
+
+        try (MockRegistry other = new MockRegistry()) {
+            other.image("1", "amd64", layer);
+            other.files.put(path, new byte[layer.length]);
+            RemoteImage image =
+                    RemoteImage.find(other.reference(), List.of(other.source()), Map.of(), dir.resolve("other"));
+            IOException e = assertThrows(IOException.class, () -> image.fetch(cache, Progress.NONE));
+            assertTrue(e.getMessage().contains("SHA-256 is wrong"), e.getMessage());
         }
     }
 
@@ -119,12 +180,12 @@ class PullTest {
         assertHas(layout, layer);
         assertHas(layout, other);
         assertTrue(Files.exists(layout.resolve("oci-layout")));
-        String blob = "/blobs/" + Blob.of(layer).digest();
+        String blob = "GET /v2/team/app/blobs/" + Blob.of(layer).digest();
         assertEquals(1, registry.count(blob));
         assertHas(pull(null), layer);
         assertEquals(1, registry.count(blob), "it was here");
         // A corrupt cached layer is downloaded again.
-        Files.write(dir.resolve("layers").resolve(Sha256.of(layer)), new byte[layer.length]);
+        Files.write(cached(layer), new byte[layer.length]);
         assertHas(pull(null), layer);
         assertEquals(2, registry.count(blob));
     }
@@ -150,7 +211,8 @@ class PullTest {
     @Test
     void restartsADownloadWhosePartialFileIsCorrupt() throws IOException {
         registry.image("1", "amd64", layer);
-        Path part = Files.createDirectories(dir.resolve("layers")).resolve(Sha256.of(layer) + ".part");
+        Path part = Files.createDirectories(dir.resolve("layers"))
+                .resolve(cached(layer).getFileName() + ".part");
         Files.write(part, new byte[1000]);
         assertHas(pull(null), layer);
         assertEquals(1, registry.count("bytes=1000-"));
@@ -360,12 +422,12 @@ class PullTest {
         byte[] second = {4, 5, 6};
         registry.image("1", "amd64", layer);
         pull(null);
-        Files.setLastModifiedTime(dir.resolve("layers").resolve(Sha256.of(layer)), FileTime.fromMillis(1));
+        Files.setLastModifiedTime(cached(layer), FileTime.fromMillis(1));
         registry.image("1", "amd64", second);
         pull(null);
         cache.trim(1000);
         try (Stream<Path> left = Files.list(dir.resolve("layers"))) {
-            assertEquals(List.of(dir.resolve("layers").resolve(Sha256.of(second))), left.toList());
+            assertEquals(List.of(cached(second)), left.toList());
         }
     }
 }

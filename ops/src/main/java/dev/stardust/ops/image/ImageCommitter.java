@@ -105,7 +105,7 @@ public record ImageCommitter(
         try (TempDirectory work = TempDirectory.create(settings)) {
             Manifest disk = ManifestStore.read(ChunkId.ofHex(saved.manifest()), chunks);
             Optional<ImageEntry> parent = ParentImage.of(picture, vm, disk, chunks);
-            LayerCommit commit = new LayerCommit(chunks, LayerChoice.knownLayers(picture, chunks), work.path());
+            LayerCommit commit = new LayerCommit(chunks, LayerChoice.knownLayers(picture, chunks, null), work.path());
             // An origin that is not an image may be an earlier state of the VM, with files that were deleted since.
             Manifest image = parent.isEmpty()
                     ? null

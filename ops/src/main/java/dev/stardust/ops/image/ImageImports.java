@@ -101,7 +101,7 @@ public record ImageImports(
             LayerChoice choice = chosen != null
                     ? chosen
                     : LayeredImport.accepts(file)
-                            ? LayerChoice.of(boot, picture, chunks, job.caller())
+                            ? LayerChoice.of(boot, picture, chunks, job.caller(), null)
                             : LayerChoice.FLAT;
             String whyFlat = choice.whyFlat();
             if (choice.known() != null) {

@@ -2,6 +2,7 @@ package dev.stardust.ops.image;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.format.KnownLayers;
+import dev.stardust.chunk.oci.Reference;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.ops.api.Caller;
 import dev.stardust.vm.catalog.HostEntry;
@@ -23,8 +24,13 @@ import java.io.IOException;
 record LayerChoice(KnownLayers known, String whyFlat) {
     static final LayerChoice FLAT = new LayerChoice(null, null);
 
-    /** Only an administrator gets a stored layer by its id. Anybody else must supply its content. Blocks. */
-    static LayerChoice of(BootRequest boot, Picture picture, ChunkTier chunks, Caller caller) throws IOException {
+    /**
+     * Only an administrator's import reuses stored layers. Blocks.
+     *
+     * @param pulled the image's reference, or null for a file
+     */
+    static LayerChoice of(BootRequest boot, Picture picture, ChunkTier chunks, Caller caller, Reference pulled)
+            throws IOException {
         if (boot.mode() == BootRequest.Mode.NONE
                 || (boot.root() != null && !boot.root().equals(ImageBoot.WHOLE_DISK))
                 || (boot.rootType() != null && !boot.rootType().equals(ImageBoot.LAYERS))) {
@@ -38,14 +44,18 @@ record LayerChoice(KnownLayers known, String whyFlat) {
         if (boot.rootType() == null && kernel != null && !LayerSupport.of(kernel, chunks)) {
             return new LayerChoice(null, "kernel " + name + " was imported without the modules erofs and overlay");
         }
-        return new LayerChoice(caller.isAdministrator() ? knownLayers(picture, chunks) : new KnownLayers(chunks), null);
+        return new LayerChoice(
+                caller.isAdministrator() ? knownLayers(picture, chunks, pulled) : new KnownLayers(chunks), null);
     }
 
-    static KnownLayers knownLayers(Picture picture, ChunkTier chunks) {
+    static KnownLayers knownLayers(Picture picture, ChunkTier chunks, Reference pulled) {
         KnownLayers known = new KnownLayers(chunks);
         picture.all(Kind.IMAGES).values().stream()
                 .filter(ImageEntry::builtHere)
-                .forEach(image -> known.add(ChunkId.ofHex(image.manifest()), ChunkId.ofHex(image.layerTable())));
+                .forEach(image -> known.add(
+                        ChunkId.ofHex(image.manifest()),
+                        ChunkId.ofHex(image.layerTable()),
+                        pulled != null && pulled.sharesRepositoryWith(image.reference())));
         return known;
     }
 }

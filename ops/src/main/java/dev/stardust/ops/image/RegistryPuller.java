@@ -147,9 +147,10 @@ public final class RegistryPuller {
             BootRequest starts = boot == null ? BootRequest.AUTO : boot;
             // Its VMs may depend on a root that is not an overlay.
             boolean staysFlat = there != null && there.boot() != null && !there.layered() && starts.rootType() == null;
-            LayerChoice choice =
-                    staysFlat ? LayerChoice.FLAT : LayerChoice.of(starts, picture, chunkNode.tier(), job.caller());
-            // The shared cache would hand out a layer for its digest.
+            LayerChoice choice = staysFlat
+                    ? LayerChoice.FLAT
+                    : LayerChoice.of(starts, picture, chunkNode.tier(), job.caller(), reference);
+            // An operator must not learn which layers other users have pulled.
             image.fetch(
                     job.caller().isAdministrator() ? layers() : new LayerCache(layout.resolveSibling("layers")),
                     choice.known(),
