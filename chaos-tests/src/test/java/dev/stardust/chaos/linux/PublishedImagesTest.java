@@ -110,6 +110,12 @@ class PublishedImagesTest {
         }
         nodes.form(LIMIT_MS);
         there = Cli.of(nodes, nodes.member("else-0"));
+        // Only the image of a trusted signer loads lazily.
+        Files.copy(folder.resolve("alice.pub"), trustedSigners());
+    }
+
+    private Path trustedSigners() {
+        return nodes.member("else-0").data().resolve("trusted-signers");
     }
 
     /** Makes a blob from the middle of the data file unavailable, and returns its path. */
@@ -141,11 +147,12 @@ class PublishedImagesTest {
     void signedImageRunsBeforeItHasLoaded() throws Exception {
         String served = "127.0.0.1:" + LocalCluster.freePortBase(1);
         form(1, "--serve-images", nginx.root().toString(), "--serve-images-address", served, "--fast-boot", "off");
+        Files.delete(trustedSigners());
         there.run("image", "pull", "--trusted-only", url).refused(6, "does not trust", "trusted-signers");
         there.run("run", "--trusted-only", url).refused(125, "does not trust");
         there.run("image", "pull", url + "x").refused(3, "no published image appx");
         there.run("image", "pull", "--no-boot", url).refused(2, "only to registries");
-        Files.copy(folder.resolve("alice.pub"), nodes.member("else-0").data().resolve("trusted-signers"));
+        Files.copy(folder.resolve("alice.pub"), trustedSigners());
 
         String withheld = withholdBlob();
         String notes = there.run("run", "-d", "--name", "lazy", "--trusted-only", url)

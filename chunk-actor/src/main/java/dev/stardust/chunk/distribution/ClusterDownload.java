@@ -90,7 +90,9 @@ public final class ClusterDownload implements Supply, AutoCloseable {
             throws IOException {
         RingTier tier = node.tier();
         if (hasPeers(node) || node.remote().isPresent()) {
-            probe(tier, download.missing(ids));
+            probe(
+                    tier,
+                    download.missing(ids).stream().filter(download::mayReuse).toList());
         }
         download.fetch(ids, progress);
         if (hasPeers(node)) {

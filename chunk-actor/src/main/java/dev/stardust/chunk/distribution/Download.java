@@ -13,6 +13,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
+import java.util.BitSet;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
@@ -32,6 +33,9 @@ public final class Download {
     private final AtomicLong storedBytes = new AtomicLong();
     private volatile boolean cancelled;
 
+    /** The index entries whose content the site is known to have, or null for a trusted image. Guarded by itself. */
+    private volatile BitSet supplied;
+
     /** Reads the image's index. */
     public Download(Repository repository, ImageManifest manifest, ChunkStore store) throws IOException {
         this.repository = repository;
@@ -40,8 +44,45 @@ public final class Download {
     }
 
     /**
+     * Makes this download fetch chunks even if the cluster has them. Otherwise the publisher could put any chunk of the
+     * cluster on the image's disk by naming its id.
+     *
+     * @param progress records the verified chunks. Pass it again to resume a download of the same manifest
+     */
+    public void distrust(BitSet progress) {
+        supplied = progress;
+    }
+
+    /** Notes that the site has supplied a chunk, so that the cluster's copy may be used. */
+    public void markSupplied(ChunkId id) {
+        BitSet entries = supplied;
+        int entry = entries == null ? -1 : index.position(id);
+        if (entry >= 0) {
+            synchronized (entries) {
+                entries.set(entry);
+            }
+        }
+    }
+
+    /** Returns whether the image may use the cluster's copy of a chunk. */
+    boolean mayReuse(ChunkId id) {
+        BitSet entries = supplied;
+        if (entries == null) {
+            return true;
+        }
+        int entry = index.position(id);
+        synchronized (entries) {
+            return entry >= 0 && entries.get(entry);
+        }
+    }
+
+    private boolean needs(ChunkId id) throws IOException {
+        return !mayReuse(id) || !store.has(id);
+    }
+
+    /**
      * Lists the image's chunks, and stores its metadata. The metadata is downloaded even if the store has it, so that
-     * an image cannot use a manifest that its site lacks. Data chunks that the store has are not checked that way.
+     * an image cannot use a manifest that its site lacks.
      */
     public ImageChunks list(ChunkId disk, List<ChunkId> files, ChunkId prefetchList) throws IOException {
         PackReader reader = new PackReader();
@@ -50,6 +91,7 @@ public final class Download {
             return reader.read(slot, slot.end(), chunk -> {
                 byte[] raw = ChunkCodec.decode(chunk);
                 put(chunk);
+                markSupplied(id);
                 return raw;
             });
         });
@@ -69,11 +111,11 @@ public final class Download {
         return index.find(id).isPresent();
     }
 
-    /** Returns the chunks that the store lacks. */
+    /** Returns the chunks that must be downloaded. */
     public List<ChunkId> missing(Collection<ChunkId> ids) throws IOException {
         List<ChunkId> missing = new ArrayList<>();
         for (ChunkId id : ids) {
-            if (!store.has(id)) {
+            if (needs(id)) {
                 missing.add(id);
             }
         }
@@ -88,7 +130,7 @@ public final class Download {
                 .sum();
     }
 
-    /** Downloads the chunks that the store lacks. After a failure, the store keeps the chunks that have arrived. */
+    /** Downloads the {@link #missing} chunks. After a failure, the store keeps the chunks that have arrived. */
     public void fetch(Collection<ChunkId> ids, Progress progress) throws IOException {
         Map<BlobRef, List<Slot>> byPack = new LinkedHashMap<>();
         long totalBytes = 0;
@@ -105,7 +147,7 @@ public final class Download {
         List<Slot> slots = new ArrayList<>();
         for (Slot slot : planned) {
             // A guest or another pull may have requested the chunk in the meantime.
-            if (store.has(slot.id())) {
+            if (!needs(slot.id())) {
                 tally.add(slot.storedLength());
             } else {
                 slots.add(slot);
@@ -120,9 +162,18 @@ public final class Download {
             while (next < slots.size() && slots.get(next).offset() <= rangeEnd + MAX_GAP_BYTES) {
                 rangeEnd = Math.max(rangeEnd, slots.get(next++).end());
             }
-            reader.read(slot, rangeEnd, this::put);
+            reader.read(slot, rangeEnd, this::verifyAndPut);
             tally.add(slot.storedLength());
         }
+    }
+
+    private int verifyAndPut(StoredChunk chunk) throws CorruptChunkException {
+        if (!mayReuse(chunk.id())) {
+            ChunkCodec.verify(chunk); // The store does not verify a chunk that it has.
+        }
+        int added = put(chunk);
+        markSupplied(chunk.id());
+        return added;
     }
 
     private int put(StoredChunk chunk) throws CorruptChunkException {

@@ -66,6 +66,14 @@ public record ImageAddress(String location, String name, ChunkId pinned) {
                         .equals(pinnedTo(null).toString());
     }
 
+    /** Returns whether an image's origin, which may be any text or null, is in the same repository on a server. */
+    public boolean sharesServerRepositoryWith(String origin) {
+        Matcher parts = FORM.matcher(Objects.toString(origin, ""));
+        return (isWeb(location) || BucketUrl.isBucket(location))
+                && parts.matches()
+                && new ImageAddress(location, parts.group(2), null).isVersionOf(origin);
+    }
+
     @Override
     public String toString() {
         String[] parts = location.split("\\?", 2);

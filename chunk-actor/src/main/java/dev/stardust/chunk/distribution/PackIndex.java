@@ -76,20 +76,26 @@ final class PackIndex {
     }
 
     Optional<Slot> find(ChunkId id) {
+        int entry = position(id);
+        return entry < 0 ? Optional.empty() : Optional.of(slot(entry));
+    }
+
+    /** Returns the number of a chunk's entry, or -1 if there is none. */
+    int position(ChunkId id) {
         int low = 0;
         int high = count();
         while (low < high) {
             int middle = (low + high) >>> 1;
             int order = id(middle).compareTo(id);
             if (order == 0) {
-                return Optional.of(slot(middle));
+                return middle;
             } else if (order < 0) {
                 low = middle + 1;
             } else {
                 high = middle;
             }
         }
-        return Optional.empty();
+        return -1;
     }
 
     private int count() {

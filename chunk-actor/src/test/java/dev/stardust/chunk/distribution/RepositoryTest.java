@@ -2,6 +2,7 @@ package dev.stardust.chunk.distribution;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -20,6 +21,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.HexFormat;
@@ -120,7 +122,16 @@ class RepositoryTest {
 
     /** Returns the number of new chunks. */
     private long pull(ImageManifest manifest, ChunkId disk) throws IOException {
+        return pull(new Download(repository, manifest, store), disk);
+    }
+
+    private Download untrusted(ImageManifest manifest, BitSet progress) throws IOException {
         Download download = new Download(repository, manifest, store);
+        download.distrust(progress);
+        return download;
+    }
+
+    private long pull(Download download, ChunkId disk) throws IOException {
         List<ChunkId> all = download.list(disk, List.of(), null).all();
         long[] left = {0};
         download.fetch(all, (done, total) -> left[0] = total - done);
@@ -243,6 +254,49 @@ class RepositoryTest {
         assertFails("is incomplete", () -> pull(push("app", only(random(1, 10))), local));
         chunks.put(local, new byte[10]);
         assertFails("is damaged", () -> pull(push("app", only(local)), local));
+    }
+
+    @Test
+    void untrustedImageMustSupplyChunksThatTheStoreHas() throws IOException {
+        ChunkId disk = disk(IntStream.range(0, 3));
+        pull(push("app", disk, null), disk);
+        site.files.clear();
+        ChunkId stored = random(1, CHUNK_BYTES);
+        byte[] content = chunks.put(stored, new byte[CHUNK_BYTES]);
+        ImageManifest manifest = push("app", disk, null);
+        chunks.put(stored, content);
+
+        assertEquals(0, pull(manifest, disk));
+        assertFails("is damaged", () -> pull(untrusted(manifest, new BitSet()), disk));
+        Download update = untrusted(manifest, new BitSet());
+        update.markSupplied(stored);
+        assertEquals(0, pull(update, disk));
+    }
+
+    @Test
+    void untrustedPullResumesWithItsProgress() throws IOException {
+        ChunkId disk = disk(IntStream.range(0, 400));
+        ImageManifest manifest = push("app", disk, null);
+        pull(manifest, disk);
+        String last = manifest.packs().get(4).path();
+        byte[] withheld = site.files.remove(last);
+        BitSet progress = new BitSet();
+        assertFails(last + " is missing", () -> pull(untrusted(manifest, progress), disk));
+        site.files.put(last, withheld);
+        site.reads.clear();
+        pull(untrusted(manifest, progress), disk);
+        assertEquals(List.of(manifest.index().path(), manifest.packs().get(0).path(), last), site.reads);
+    }
+
+    @Test
+    void onlyOriginsOnTheSameServerAndPathShareARepository() {
+        ImageAddress web = ImageAddress.parse("https://h/images/app@" + ChunkId.ZERO);
+        assertTrue(Stream.of("https://h/images/app", "https://h/images/db@" + ChunkId.ZERO)
+                .allMatch(web::sharesServerRepositoryWith));
+        assertTrue(Stream.of("https://h/other/app", "https://g/images/app", "h/images/app", "VM app", "", null)
+                .noneMatch(web::sharesServerRepositoryWith));
+        assertFalse(ImageAddress.parse("s3://b/app?endpoint=http://g").sharesServerRepositoryWith("s3://b/app"));
+        assertFalse(ImageAddress.parse("/tmp/images/app").sharesServerRepositoryWith("/tmp/images/app"));
     }
 
     @Test

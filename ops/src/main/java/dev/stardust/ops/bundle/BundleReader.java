@@ -21,6 +21,7 @@ import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.StoredState;
 import dev.stardust.vm.spec.Hypervisor;
@@ -91,7 +92,7 @@ public final class BundleReader {
                 : Names.readable(settings, where).toString();
     }
 
-    List<Signer> signers() throws IOException {
+    private List<Signer> signers() throws IOException {
         return Signer.read(settings.data().resolve(Signer.TRUSTED));
     }
 
@@ -124,10 +125,17 @@ public final class BundleReader {
     }
 
     /** A bundle that passed the trust check, and its VM adapted to this cluster. */
-    record Opened(Picture picture, BundleFile file, BundleContents contents, PackedVm vm) {
+    record Opened(Picture picture, BundleFile file, BundleContents contents, PackedVm vm, boolean trusted) {
         SnapshotEntry snapshot(KeyWrapper keys) throws IOException {
+            ResolvedSpec spec = vm.importedWith(keys);
+            boolean marks = !trusted && picture.allHaveLevel(HostEntry.SAFE_DEFAULTS_LEVEL);
             return SnapshotEntry.builder()
-                    .spec(vm.importedWith(keys))
+                    .spec(
+                            marks
+                                    ? spec.toBuilder()
+                                            .state(StoredState.untrusted(spec.state()))
+                                            .build()
+                                    : spec)
                     .made(vm.made())
                     .policy(vm.policy())
                     .marks(Set.of(SnapshotEntry.IMPORTED))
@@ -164,7 +172,7 @@ public final class BundleReader {
                         PackedVm vm = withSecrets(
                                 canResumeMemory(packed, picture) ? packed : packed.disksAlone(), request.secrets());
                         StoredState.requireReadable(vm.vm().state(), picture);
-                        return use.of(new Opened(picture, file, contents, vm));
+                        return use.of(new Opened(picture, file, contents, vm, file.signerOf(signers()) != null));
                     }
                 }));
     }

@@ -113,25 +113,26 @@ public final class BundleRunner {
         }
         wanted.put("name", name).put("base", packed.name());
         SnapshotEntry snapshot = bundle.snapshot(keys);
-        String root = bundle.file().root();
+        // A file from elsewhere could copy the index of a bundle that has run here, without having its chunks.
+        String identity = bundle.file().root() + (bundle.trusted() ? "" : " " + bundle.file());
 
-        if (forRuns.knows(root, bundle.vm()) || !loadsLazily(bundle)) {
-            forRuns.take(root, bundle.contents(), bundle.vm(), chunkNode.tier(), job::progress);
+        if (forRuns.knows(identity, bundle.vm()) || !loadsLazily(bundle)) {
+            forRuns.take(identity, bundle.contents(), bundle.vm(), chunkNode.tier(), job::progress);
             return starter.run(wanted, snapshot, job);
         }
         try (BundleSupply supply = new BundleSupply(bundle.contents(), bundle.vm(), chunkNode)) {
             supply.offer();
             CompletableFuture<Plan> started = starter.run(wanted, snapshot, job).toCompletableFuture();
             new LazyBundleRun(catalog, hostDesk, leader, picture, name, packed, job).readWhileStarting(supply, started);
-            forRuns.note(root, bundle.vm());
+            forRuns.note(identity, bundle.vm());
             return started;
         }
     }
 
-    private boolean loadsLazily(BundleReader.Opened bundle) throws IOException {
+    private boolean loadsLazily(BundleReader.Opened bundle) {
         long leastBytes = settings.lazyFromBytes()
                 / (BundleFile.isOnWeb(bundle.file().toString()) ? PublishedImages.WEB_DIVISOR : 1);
-        return bundle.contents().rawBytes() >= leastBytes && bundle.file().signerOf(reader.signers()) != null;
+        return bundle.contents().rawBytes() >= leastBytes && bundle.trusted();
     }
 
     public CompletionStage<Named> importSnapshot(Bundles.Import request, Job job) {

@@ -52,6 +52,7 @@ final class PublishedImagePull {
     private final ChunkNode chunkNode;
     private final ImageLoader imageLoader;
     private final LargerDisks disks;
+    private final UntrustedDownloads untrusted;
     private final Distribution.PublishedPull request;
     private final Repository repository;
     private final ImageAddress address;
@@ -66,6 +67,7 @@ final class PublishedImagePull {
             ChunkNode chunkNode,
             ImageLoader imageLoader,
             LargerDisks disks,
+            UntrustedDownloads untrusted,
             Distribution.PublishedPull request,
             Repository repository) {
         this.settings = settings;
@@ -73,6 +75,7 @@ final class PublishedImagePull {
         this.chunkNode = chunkNode;
         this.imageLoader = imageLoader;
         this.disks = disks;
+        this.untrusted = untrusted;
         this.request = request;
         this.repository = repository;
         address = ImageAddress.parse(request.address());
@@ -87,8 +90,8 @@ final class PublishedImagePull {
         NameFile file = repository.resolve(address);
         String signer = checkSigner(file);
         ImageManifest manifest = repository.manifest(file.manifest());
-        PublishedImage image =
-                PublishedImage.parse(manifest.config(), address.name()).adaptedTo(picture.kernels());
+        PublishedImage published = PublishedImage.parse(manifest.config(), address.name());
+        PublishedImage image = published.adaptedTo(picture.kernels());
         if (image.boot() != null && image.boot().layered()) {
             picture.requireLevel(HostEntry.DENSITY_LEVEL);
         }
@@ -106,9 +109,17 @@ final class PublishedImagePull {
         }
 
         Download download = new Download(repository, manifest, chunkNode.store());
-        ImageChunks chunks = download.list(image.diskId(), image.bootFileIds(), image.bootSetId());
+        boolean trusted = signer != null;
+        if (!trusted) {
+            untrusted.restrict(download, address.pinnedTo(file.manifest()), picture, chunkNode.tier());
+        }
+        // An image also gets a kernel of the cluster by naming its ids.
+        boolean namesKernel = image.boot() != null && image.boot().kernel() != null;
+        List<ChunkId> bootFiles = (!trusted && namesKernel ? published : image).bootFileIds();
+        ImageChunks chunks = download.list(image.diskId(), bootFiles, image.bootSetId());
         List<ChunkId> all = chunks.all();
-        ImageLoad load = !loadsFromElsewhere && loadsLazily(picture, download, chunks)
+        // A guest reads any chunk that the cluster has, even before the site has supplied it.
+        ImageLoad load = trusted && !loadsFromElsewhere && loadsLazily(picture, download, chunks)
                 ? new ImageLoad(pinned, chunkNode.host())
                 : null;
         int needed = load == null
@@ -129,6 +140,7 @@ final class PublishedImagePull {
             ClusterDownload.load(download, chunkNode, all, progress);
             register(name, image, entry, rootDisk, null);
         }
+        untrusted.finish(address.pinnedTo(file.manifest()));
         if (image.kernel() != null) {
             notes.add("its kernel was imported as " + image.boot().kernel());
         }

@@ -34,6 +34,7 @@ public record PublishedImages(
         Supplier<ImageLoader> imageLoader,
         Supplier<FileExecutor> io,
         LargerDisks disks,
+        UntrustedDownloads untrusted,
         JobTracker jobs) {
     /** A web server is assumed to be this many times slower than a disk. */
     public static final int WEB_DIVISOR = 8;
@@ -62,7 +63,14 @@ public record PublishedImages(
                     ? Site.open(address.location(), System.getenv(), settings.data())
                     : new ZipSite(archive)) {
                 return new PublishedImagePull(
-                                settings, catalog, chunkNode, imageLoader, disks, request, new Repository(site))
+                                settings,
+                                catalog,
+                                chunkNode,
+                                imageLoader,
+                                disks,
+                                untrusted,
+                                request,
+                                new Repository(site))
                         .run(job::progress);
             } finally {
                 if (archive != null) {

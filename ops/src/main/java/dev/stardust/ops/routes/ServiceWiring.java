@@ -68,6 +68,7 @@ import dev.stardust.ops.image.KernelImporter;
 import dev.stardust.ops.image.KernelService;
 import dev.stardust.ops.image.PublishedImages;
 import dev.stardust.ops.image.RegistryPuller;
+import dev.stardust.ops.image.UntrustedDownloads;
 import dev.stardust.ops.input.UploadStore;
 import dev.stardust.ops.member.Departures;
 import dev.stardust.ops.member.EncryptionRuntime;
@@ -176,7 +177,16 @@ public final class ServiceWiring {
         new RegistryRoutes(
                         new RegistryPuller(settings, catalog, chunkNode, jobs, web, imports),
                         new ImageExporter(settings, uploads, catalog, chunkNode, jobs, web),
-                        new PublishedImages(settings, uploads, catalog, chunkNode, imageLoader, io, disks, jobs))
+                        new PublishedImages(
+                                settings,
+                                uploads,
+                                catalog,
+                                chunkNode,
+                                imageLoader,
+                                io,
+                                disks,
+                                new UntrustedDownloads(disks),
+                                jobs))
                 .addTo(routes);
         new KernelRoutes(
                         new KernelService(catalog),

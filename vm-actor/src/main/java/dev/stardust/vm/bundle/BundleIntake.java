@@ -13,35 +13,35 @@ import java.util.concurrent.ConcurrentHashMap;
 public final class BundleIntake {
     private static final int MOST = 1_000;
 
-    private record Read(String root, boolean memory) {}
+    private record Read(String identity, boolean memory) {}
 
     private final Set<Read> read = ConcurrentHashMap.newKeySet();
 
     /**
      * Copies a VM's chunks into the cluster.
      *
-     * @param root the bundle's root hash
+     * @param identity the bundle's root hash, and also its location if its signer is not trusted
      */
-    public void take(String root, BundleContents contents, PackedVm vm, ChunkTier tier, Progress progress)
+    public void take(String identity, BundleContents contents, PackedVm vm, ChunkTier tier, Progress progress)
             throws IOException {
-        if (knows(root, vm)) {
+        if (knows(identity, vm)) {
             contents.copyMissing(vm, tier, progress);
             return;
         }
         contents.copy(vm, tier, progress);
-        note(root, vm);
+        note(identity, vm);
     }
 
     /** Whether all of the VM's chunks have been read from this bundle before. */
-    public boolean knows(String root, PackedVm vm) {
-        return read.contains(new Read(root, vm.hasMemory()));
+    public boolean knows(String identity, PackedVm vm) {
+        return read.contains(new Read(identity, vm.hasMemory()));
     }
 
     /** Records that all of the VM's chunks have been read. */
-    public void note(String root, PackedVm vm) {
+    public void note(String identity, PackedVm vm) {
         if (read.size() >= MOST) {
             read.clear();
         }
-        read.add(new Read(root, vm.hasMemory()));
+        read.add(new Read(identity, vm.hasMemory()));
     }
 }

@@ -247,7 +247,8 @@ public record PackedVm(
                         .withHardware(disksAlone ? null : vm.extras().hardware())
                         .withRegions(withKey(vm.extras().regions(), null)))
                 .memory(disksAlone ? null : vm.memory())
-                .state(disksAlone ? null : vm.state())
+                // The cluster that runs a bundle decides on its trust.
+                .state(disksAlone ? null : StoredState.unmarked(vm.state()))
                 // Only a dedicated worker may connect to sockets. It also isolates untrusted saved state from other
                 // VMs.
                 .strict(vm.strict() || vm.extras().vsock() || !disksAlone)

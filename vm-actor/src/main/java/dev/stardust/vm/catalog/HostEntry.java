@@ -149,6 +149,7 @@ public record HostEntry(
                     vm -> vm.extras().persistentMemory() != null),
             new Feature(HOTPLUG_LEVEL, "hotplug", vm -> !vm.extras().shape().equals(Shape.DEFAULT)),
             new Feature(HARDWARE_LEVEL, "snapshots of this many vCPUs", vm -> StoredState.hasPrefix(vm.state())),
+            new Feature(SAFE_DEFAULTS_LEVEL, "checks of untrusted bundles", vm -> StoredState.isUntrusted(vm.state())),
             new Feature(STORAGE_LEVEL, "deduplication", vm -> vm.extras().setsDedup()),
             new Feature(SIZES_LEVEL, "volumes of more than 256 GiB", vm -> vm.extras().volumes().stream()
                     .anyMatch(volume -> volume.sizeMib() > FORMER_VOLUME_MIB)),

@@ -22,6 +22,9 @@ import java.lang.ref.Reference;
  * VMM is one chunk if it fits, which every version can read. Otherwise its reference has a prefix, so that an older
  * version rejects it, and does not collect the manifest's chunks as garbage.
  *
+ * <p>Another prefix marks an untrusted state: that of a bundle without a trusted signer, or of a VM that has resumed
+ * such a state. Only a confined process may load it. As a part of the reference, the mark follows every copy.
+ *
  * <p>Internal: not part of the supported API.
  *
  * @param id the id of the chunk or the manifest, in hex
@@ -31,12 +34,29 @@ public record StoredState(String id, boolean isManifest) {
     public static final int MAX_BYTES = 15 << 20;
 
     private static final String MANIFEST_PREFIX = "manifest:";
+    private static final String UNTRUSTED_PREFIX = "untrusted:";
 
     /** Parses the {@code state} of a spec or a base. */
     public static StoredState of(String reference, Hypervisor savedBy) {
-        return hasPrefix(reference)
-                ? new StoredState(reference.substring(MANIFEST_PREFIX.length()), true)
-                : new StoredState(reference, savedBy.has(Capability.LARGE_STATE));
+        String unmarked = unmarked(reference);
+        return hasPrefix(unmarked)
+                ? new StoredState(unmarked.substring(MANIFEST_PREFIX.length()), true)
+                : new StoredState(unmarked, savedBy.has(Capability.LARGE_STATE));
+    }
+
+    /** Returns whether a reference, which may be null, is marked as untrusted. */
+    public static boolean isUntrusted(String reference) {
+        return reference != null && reference.startsWith(UNTRUSTED_PREFIX);
+    }
+
+    /** Returns a reference with the mark of an untrusted state, or null for null. */
+    public static String untrusted(String reference) {
+        return reference == null || isUntrusted(reference) ? reference : UNTRUSTED_PREFIX + reference;
+    }
+
+    /** Returns a reference without that mark, or null for null. */
+    public static String unmarked(String reference) {
+        return isUntrusted(reference) ? reference.substring(UNTRUSTED_PREFIX.length()) : reference;
     }
 
     static boolean hasPrefix(String reference) {
@@ -45,7 +65,9 @@ public record StoredState(String id, boolean isManifest) {
 
     /** Fails with REFUSED if a live node could not read this reference, which may be null. */
     public static void requireReadable(String reference, Picture picture) {
-        if (hasPrefix(reference)) {
+        if (isUntrusted(reference)) {
+            picture.requireLevel(HostEntry.SAFE_DEFAULTS_LEVEL);
+        } else if (hasPrefix(reference)) {
             picture.requireLevel(HostEntry.HARDWARE_LEVEL);
         }
     }

@@ -104,6 +104,9 @@ final class SnapshotWriter {
         String state = options.savesState()
                 ? StoredState.write(export.state().bytes(), host.assigned(vm).hypervisor(), sink)
                 : null;
+        if (StoredState.isUntrusted(vm.state())) {
+            state = StoredState.untrusted(state); // The hypervisor saves the values that it has loaded.
+        }
         List<ResolvedSpec.Disk> made = new ArrayList<>();
         for (int i = 0; i < vm.disks().size(); i++) {
             ResolvedSpec.Disk disk = vm.disks().get(i);

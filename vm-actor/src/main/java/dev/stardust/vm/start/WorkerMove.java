@@ -96,6 +96,7 @@ public final class WorkerMove {
         }
         RemoteMachine machine = running(vm.name());
         try (Move move = new Move(vm, now, next, machine.workerId())) {
+            UntrustedStates.requireLoadable(vm.spec(), workers);
             memories.awaitComplete(vm.spec(), now.folder())
                     .toCompletableFuture()
                     .join();

@@ -3,12 +3,15 @@ package dev.stardust.vm.worker;
 import static dev.stardust.vm.process.ProcessKind.NODE;
 
 import dev.stardust.hypervisor.libc.HostFacts;
+import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.hypervisor.libc.JvmOptions;
+import dev.stardust.hypervisor.sandbox.Landlock;
 import dev.stardust.vm.network.LinkLocal;
 import dev.stardust.vm.process.RunsIn;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
@@ -179,6 +182,16 @@ public record WorkerSettings(
                 requestTimeout,
                 confined,
                 wanted);
+    }
+
+    /** Returns why new workers can access all files of the node's user, or empty if they cannot. */
+    Optional<String> whyUnconfined() {
+        if (!confined) {
+            return Optional.of("its node runs with --confine off");
+        }
+        return HostSystem.IS_LINUX && Landlock.abi() > 0
+                ? Optional.empty()
+                : Optional.of("its kernel has no Landlock support");
     }
 
     /** Returns how many VMs a shared worker runs at most. */

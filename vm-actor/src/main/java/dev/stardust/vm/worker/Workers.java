@@ -185,6 +185,11 @@ public final class Workers implements AutoCloseable {
         return Optional.ofNullable(machines.get(vm));
     }
 
+    /** Returns why new workers are not confined, as a clause about this host; empty if they are. */
+    public Optional<String> whyUnconfined() {
+        return settings.whyUnconfined();
+    }
+
     /** All machines on this host. */
     public List<RemoteMachine> machines() {
         return List.copyOf(machines.values());

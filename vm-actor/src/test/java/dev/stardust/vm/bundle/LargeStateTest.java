@@ -109,6 +109,23 @@ class LargeStateTest {
     }
 
     @Test
+    void anUntrustedStateKeepsItsChunksAndIsPackedWithoutItsMark() throws IOException {
+        byte[] state = state(65_537);
+        ResolvedSpec plain = snapshot(state, Hypervisor.KVM);
+        ResolvedSpec vm =
+                plain.toBuilder().state(StoredState.untrusted(plain.state())).build();
+        assertEquals("untrusted:" + plain.state(), vm.state());
+        assertEquals(List.of(HostEntry.SAFE_DEFAULTS_LEVEL), HostEntry.levelsFor(vm));
+
+        Roots roots = new Roots();
+        roots.add(entry(Kind.BASES.put("a", BaseEntry.of(vm)), Kind.BASES.key("a")));
+        BundleSample kept = new BundleSample();
+        roots.forEach(store, id -> kept.put(store.chunks.get(id)));
+        assertArrayEquals(state, StoredState.of(vm.state(), Hypervisor.KVM).read(kept));
+        assertEquals(plain.state(), PackedVm.of(vm, "", false).vm().state());
+    }
+
+    @Test
     void rejectsAnOversizedOrInconsistentManifest() throws IOException {
         for (Manifest.Builder manifest : List.of(
                 Manifest.builder(StoredState.MAX_BYTES + 1),

@@ -42,13 +42,15 @@ final class PullPart {
             String changes = replaceEveryTenthFile(folder.resolve("new"));
             shell(
                     """
+                    "$STARDUST" bundle keygen key
+                    cp key.pub "$SIGNERS"
                     for v in old new; do
                       tar -C $v --sort=name -czf $v.tar.gz .
                       skopeo --insecure-policy copy --dest-tls-verify=false tarball:$v.tar.gz docker://$REGISTRY/app:$v
                       "$STARDUST" image pull --plain-http --name $v $REGISTRY/app:$v
-                      "$STARDUST" image push $v ./nginx/www/images
+                      "$STARDUST" image push --sign key $v ./nginx/www/images
                     done
-                    "$STARDUST" image push new ./nginx/www/separate
+                    "$STARDUST" image push --sign key new ./nginx/www/separate
                     casync make nginx/www/new.caidx new
                     """);
             String skopeo = "skopeo --insecure-policy copy --src-tls-verify=false docker://$WEB/app:";
@@ -63,7 +65,7 @@ final class PullPart {
             measureStardust("Stardust", "images");
             measureStardust("Stardust, server without ranges", "no-ranges/images");
             measureStardust("Stardust, repository without the old version", "separate");
-            report.add("Pull of a rebuilt single-layer Debian image over loopback. " + changes
+            report.add("Pull of a rebuilt, signed single-layer Debian image over loopback. " + changes
                             + " All times of files have changed. The bytes include HTTP headers.")
                     .add(table);
         }
@@ -89,6 +91,7 @@ final class PullPart {
                 "STARDUST=" + Report.home().resolve("stardust").toAbsolutePath(),
                 "STARDUST_NODE=" + node.address() + ":" + node.portBase(),
                 "STARDUST_TOKEN_FILE=" + nodes.tokenFile(),
+                "SIGNERS=" + node.data().resolve("trusted-signers"),
                 "REGISTRY=" + registry,
                 "WEB=127.0.0.1:" + nginx.port()));
     }

@@ -15,6 +15,7 @@ import dev.stardust.vm.start.PlacedVm;
 import dev.stardust.vm.start.PostCopyMemory;
 import dev.stardust.vm.start.SavedMemories;
 import dev.stardust.vm.start.StateRefusedException;
+import dev.stardust.vm.start.UntrustedStates;
 import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -159,7 +160,10 @@ public abstract class HypervisorDriver implements Driver {
     }
 
     private CompletionStage<RemoteMachine> createWaiting(PlacedVm vm, StartSource source, Loading loading) {
-        return blocking.get(() -> requests.prepare(vm, source, loading))
+        return blocking.get(() -> {
+                    UntrustedStates.requireLoadable(vm.spec(), node.workers());
+                    return requests.prepare(vm, source, loading);
+                })
                 .thenCompose(create -> node.createInWorker(vm, create))
                 .thenCompose(machine -> fillMemory(vm, machine));
     }
