@@ -163,7 +163,8 @@ class JvmServiceTest extends OnThreeHosts {
 
     @Test
     void theFirstReplicaKeepsTheDataOfTheSingleVmAndBack() throws Exception {
-        String data = "pruneReplicas: true, volumes: [{name: data, path: /data, size: 16MiB, durability: replicated}]";
+        String data =
+                "pruneReplicas: true, recreate: true, volumes: [{name: data, path: /data, size: 16MiB, durability: replicated}]";
         deploy("", entry("web", IDLE, data)).ok();
         shell("web", "echo kept >/data/file; sync");
 
@@ -180,7 +181,7 @@ class JvmServiceTest extends OnThreeHosts {
         assertEquals("kept\n", shell("renamed", "cat /data/file"));
         user.awaitFailoverReady("renamed");
 
-        String withDisk = data.replace("pruneReplicas: true, ", "");
+        String withDisk = data.replace("pruneReplicas: true, recreate: true, ", "");
         deploy("", entry("old", IDLE, withDisk)).ok();
         Cli.Answer tied = deploy("", entry("new", IDLE, withDisk)).ok();
         assertTrue(tied.err().contains("until you run 'stardust rm old'"), tied::toString);
