@@ -28,6 +28,7 @@ final class GuestCommandArguments {
             "--idle-timeout",
             "--dedup",
             "--durability",
+            "--restart-from",
             "--network-alias",
             "--egress",
             BundleDeclarations.OPTION);

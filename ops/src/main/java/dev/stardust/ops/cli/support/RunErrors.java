@@ -29,6 +29,7 @@ public final class RunErrors {
             Map.entry("disks", "--disk"),
             Map.entry("dns", "--dns"),
             Map.entry("durability", "--durability"),
+            Map.entry("restartFrom", "--restart-from"),
             Map.entry("egress", "--egress"),
             Map.entry("env", "--env"),
             Map.entry("hostname", "--hostname"),
