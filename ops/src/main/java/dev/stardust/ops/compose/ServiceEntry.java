@@ -79,6 +79,7 @@ final class ServiceEntry {
                         this::health,
                         () -> networks.addTo(vm, name),
                         () -> mounts.addTo(vm, name),
+                        this::omitCountBesideBoundVolume,
                         () -> Translation.extend(vm, service),
                         this::disposableRoot)
                 .forEach(step -> findings.attempt(path, step));
@@ -100,6 +101,16 @@ final class ServiceEntry {
                     "deploy.restart_policy");
         });
         return vm;
+    }
+
+    /** Extends {@link #hasCount} to the volumes that replace bound paths, which are known only after the mounts. */
+    private void omitCountBesideBoundVolume() {
+        if (replicas(service).number(1) == 1
+                && vm.get("volumes")
+                        .children()
+                        .anyMatch(mount -> mount.has("name") && !mount.has("shared") && !mount.has("readOnly"))) {
+            vm.entries.keySet().removeAll(List.of("count", "spread"));
+        }
     }
 
     /** As in Docker, only the volumes hold data. A service whose {@code x-stardust} asks for more keeps its root in a failover. */

@@ -13,6 +13,7 @@ import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Volumes.Volume;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.spec.VolumeScopes;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -180,6 +181,20 @@ final class MountsTest {
         assertEquals("a bind.d, b bind.d ro", mounts(translate(job, "volumes: ['./d:/x:ro'], " + after("a"))));
         assertEquals(
                 "a bind.d shared, b bind.d/in shared", mounts(translate(job, "volumes: ['./d/in:/x'], " + after("a"))));
+    }
+
+    @Test
+    void aSingleReplicaMountsTheVolumesOfItsBoundPathsUnderTheirOwnNames() {
+        binds = new Binds(true, Set.of());
+        Translation translation =
+                translate("volumes: ['./e:/x']", "scale: 1, volumes: ['./e:/x', './d/file:/y'], " + after("a"));
+
+        assertEquals(
+                translation.boundVolumes().keySet(),
+                DeploymentSpec.parse("d.yaml", translation.text()).vms().stream()
+                        .flatMap(vm -> vm.extras().volumes().stream())
+                        .map(VolumeMount::name)
+                        .collect(Collectors.toSet()));
     }
 
     private String ofReplicas() {

@@ -84,10 +84,7 @@ final class BoundVolumes {
      * @param chosen whether the user has given {@code --binds}
      */
     void requireUnambiguous(Plan plan, boolean chosen) {
-        List<String> kept = plan.changes().stream()
-                .filter(change -> !Set.of("new", "gone", "stop").contains(change.change()))
-                .map(Change::vm)
-                .toList();
+        List<String> kept = vmsExcept(plan, "new", "gone", "stop");
         List<String> used = all().keySet().stream()
                 .filter(name -> all().get(name).used() && existing.contains(name))
                 .toList();
@@ -95,9 +92,10 @@ final class BoundVolumes {
         Map<String, List<JsonNode>> mounts = used.isEmpty() && abandoned.isEmpty() ? Map.of() : mountsOf(kept);
         for (String name : used) {
             Path path = all().get(name).path();
-            List<String> binding = binding(mounts, path);
             boolean mounted = !mounting(mounts, name).isEmpty();
-            if (!mounted && !binding.isEmpty()) {
+            // A service that is renamed, or loses its count, has bound the path under its former name.
+            List<String> binding = mounted ? List.of() : binding(mountsOf(vmsExcept(plan, "new", "gone")), path);
+            if (!binding.isEmpty()) {
                 throw new CliException(
                         CliException.CONFLICT,
                         "volume " + name + " is an earlier copy of " + path + ", which " + binding.get(0)
@@ -117,6 +115,13 @@ final class BoundVolumes {
                 requireChoiceOfHost(name, path, chosen);
             }
         });
+    }
+
+    private static List<String> vmsExcept(Plan plan, String... changes) {
+        return plan.changes().stream()
+                .filter(change -> !List.of(changes).contains(change.change()))
+                .map(Change::vm)
+                .toList();
     }
 
     private void requireApplicableEdit(Plan plan, Map<String, List<JsonNode>> mounts, String volume) {
@@ -185,10 +190,7 @@ final class BoundVolumes {
         if (!areIncomplete()) {
             return;
         }
-        Map<String, List<JsonNode>> mounts = mountsOf(plan.changes().stream()
-                .filter(change -> !change.change().equals("new"))
-                .map(Change::vm)
-                .toList());
+        Map<String, List<JsonNode>> mounts = mountsOf(vmsExcept(plan, "new"));
         for (String vm : missing().stream()
                 .flatMap(name -> binding(mounts, all().get(name).path()).stream())
                 .distinct()
