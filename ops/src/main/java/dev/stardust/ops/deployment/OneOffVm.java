@@ -12,6 +12,7 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.spec.DeployOverrides;
 import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.spec.FolderMount;
 import dev.stardust.vm.spec.VmSpec;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.List;
@@ -128,7 +129,10 @@ record OneOffVm(Picture picture, String deployment, Revision revision, VmSpec se
                             + " uses it. Run the command there with 'stardust exec " + user
                             + " COMMAND', stop that VM, or add --skip-busy-volumes. To use the volume from several VMs, give it 'shared: true'");
         });
-        return service.oneOff(own.name(), own.workload(), volumes);
+        List<FolderMount> folders = service.extras().folders().stream()
+                .filter(mount -> !skipsBusy || isFree(mount, active))
+                .toList();
+        return service.oneOff(own.name(), own.workload(), volumes, folders);
     }
 
     /** Bound directories are on the service's host, whichever node has received the request. */
@@ -140,10 +144,21 @@ record OneOffVm(Picture picture, String deployment, Revision revision, VmSpec se
                         .orElse(requested);
     }
 
+    /** The host refuses a second writer. Containers share the host's locks, so they can write together. */
+    private boolean isFree(FolderMount mount, Set<String> active) {
+        return picture.index().vmsOf(deployment).stream()
+                .filter(active::contains)
+                .map(user -> picture.vms().get(user).spec())
+                .filter(user -> !(user.hypervisor().sharesHostLocks()
+                        && service.hypervisor().sharesHostLocks()))
+                .flatMap(user -> user.extras().folders().stream())
+                .noneMatch(mount::excludes);
+    }
+
     private boolean isFree(VolumeMount mount, Set<String> active) {
         return picture.usersOf(mount.name()).stream()
                 .filter(active::contains)
                 .flatMap(user -> picture.vms().get(user).spec().extras().volumes().stream())
-                .noneMatch(other -> other.name().equals(mount.name()) && !(other.readOnly() && mount.readOnly()));
+                .noneMatch(mount::excludes);
     }
 }

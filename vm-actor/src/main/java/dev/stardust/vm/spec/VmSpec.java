@@ -72,12 +72,15 @@ public record VmSpec(
      *
      * @param changes the command, variables, user and working directory that replace this VM's
      */
-    public VmSpec oneOff(String other, Workload changes, List<VolumeMount> volumes) {
+    public VmSpec oneOff(String other, Workload changes, List<VolumeMount> volumes, List<FolderMount> folders) {
+        Extras mounts = extras.withVolumes(volumes).withFolders(folders);
         Map<String, String> variables = new LinkedHashMap<>(workload.variables());
         variables.putAll(changes.variables());
         Workload.Builder next = workload.toBuilder()
                 .variables(variables)
                 .stored(Stream.concat(workload.secretUses().stream(), changes.secretUses().stream())
+                        .filter(use -> !use.isKeptInVolume()
+                                || mounts.mountPoints().contains(use.file().keptIn()))
                         .distinct()
                         .toList())
                 .user(changes.user() == null ? workload.user() : changes.user())
@@ -104,8 +107,7 @@ public record VmSpec(
                                 List.of(),
                                 network.cluster == null ? null : network.cluster.withoutService()))
                         .toList())
-                .extras(extras.toBuilder()
-                        .volumes(volumes)
+                .extras(mounts.toBuilder()
                         .imageVolumes(null)
                         .durability(null)
                         .persistentMemory(null)

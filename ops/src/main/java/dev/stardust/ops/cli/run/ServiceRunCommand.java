@@ -53,7 +53,7 @@ public final class ServiceRunCommand implements Callable<Integer> {
     @Option(
             names = "--skip-busy-volumes",
             description =
-                    "Leave out the volumes that a running VM uses, instead of failing. Shared volumes are always mounted.")
+                    "Leave out the volumes and writable binds that a running VM uses, instead of failing. Shared volumes are always mounted.")
     private boolean skipsBusy;
 
     @Parameters(index = "0", paramLabel = "DEPLOYMENT", description = "Name of the deployment.")

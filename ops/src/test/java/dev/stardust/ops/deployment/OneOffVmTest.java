@@ -1,0 +1,64 @@
+package dev.stardust.ops.deployment;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.ops.resource.Vms;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.spec.VmSpec;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+/** Checks which mounts of its service a one-off VM gets. */
+class OneOffVmTest {
+    private static final VmSpec SERVICE = DeploymentSpec.parse(
+                    "d.yaml",
+                    """
+                    name: shop
+                    vms:
+                    - name: db
+                      image: db
+                      volumes:
+                      - {name: state, path: /state}
+                      - {folder: /srv/rows, path: /rows}
+                      - {folder: /srv/uploads, path: /uploads, locks: false}
+                      - {folder: /srv/site, path: /site, readOnly: true}
+                      files:
+                      - {secret: settings, path: /settings}
+                      - {secret: state, path: /state.json, keptIn: /state}
+                    """)
+            .vms()
+            .get(0);
+
+    private static List<String> pathsSkippingBusy(String stateOfService) {
+        ResolvedSpec deployed = ResolvedSpec.builder()
+                .name("db")
+                .boot(SERVICE.boot())
+                .extras(SERVICE.extras())
+                .build();
+        Picture picture = Picture.of(RegistryState.EMPTY)
+                .with(List.of(Kind.VMS.put("db", new VmEntry(deployed, "shop", "", null, null))));
+        Vms.Vm[] all = {new ObjectMapper().convertValue(Map.of("name", "db", "state", stateOfService), Vms.Vm.class)};
+        VmSpec vm = new OneOffVm(picture, "shop", null, SERVICE, SERVICE, true).spec(all);
+        return Stream.concat(
+                        vm.extras().mountPoints().stream(),
+                        vm.workload().secretUses().stream()
+                                .map(use -> use.file().path()))
+                .toList();
+    }
+
+    @Test
+    void skipsTheHostPathsAndKeptFilesThatARunningServiceWrites() {
+        assertEquals(List.of("/uploads", "/site", "/settings"), pathsSkippingBusy("running"));
+        assertEquals(
+                List.of("/state", "/rows", "/uploads", "/site", "/settings", "/state.json"),
+                pathsSkippingBusy("stopped"));
+    }
+}
