@@ -43,6 +43,7 @@ class ComposeTest {
                 command: [sh, -c, 'echo "db $$(cat /etc/site/name)"; exec busybox nc -ll -p 5432 -e cat']
                 environment: [PASSWORD]
                 volumes: ["./site:/etc/site:ro"]
+                tmpfs: [/etc/site/cache]
                 secrets: [token]
                 read_only: true
               db_schema:

@@ -175,12 +175,11 @@ final class GuestConfiguration {
         for (Mount mount : mounts) {
             mounted = mounted.thenCompose(before -> mount.make());
         }
-        if (!files.isEmpty()) {
-            mounted = mounted.thenCompose(all -> FileSlot.protectAll(agent));
-        }
         Workload workload = spec.workload();
-        return asksAgent(workload)
-                ? mounted.thenCompose(done -> agent.setUp(workload.guest(), workload.folder()))
-                : mounted;
+        if (asksAgent(workload)) {
+            mounted = mounted.thenCompose(done -> agent.setUp(workload.guest(), workload.folder()));
+        }
+        // Last, because a tmpfs or the working directory may have to be created in a copied directory.
+        return files.isEmpty() ? mounted : mounted.thenCompose(all -> FileSlot.protectAll(agent));
     }
 }
