@@ -419,7 +419,12 @@ final class VmSteps {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
                     "VM " + wanted.spec().name() + " is on " + host + ", but its new host directories are on "
-                            + wanted.host() + ": deploy through the node on " + host + ", or give the VM another name");
+                            + wanted.host() + ": "
+                            + (before.spec().extras().folders().isEmpty()
+                                    ? "run 'stardust migrate " + wanted.spec().name() + " --to " + wanted.host()
+                                            + "' first, "
+                                    : "")
+                            + "deploy through the node on " + host + ", or give the VM another name");
         }
     }
 
