@@ -51,15 +51,19 @@ public final class HostDesk {
 
     /** Returns a host's view of a VM, or empty if the host does not have the VM or does not respond. */
     public CompletionStage<Optional<VmView>> look(String host, String vm) {
-        return describe(host, vm, "")
+        return find(host, vm, DESCRIBE_TIMEOUT).exceptionally(failure -> Optional.empty());
+    }
+
+    /** Returns a host's view of a VM, or empty if the host does not have the VM. Fails if the host does not respond. */
+    public CompletionStage<Optional<VmView>> find(String host, String vm, Duration timeout) {
+        return describe(host, vm, "", timeout)
                 .thenApply(report ->
-                        report.vms().stream().filter(v -> v.name().equals(vm)).findFirst())
-                .exceptionally(failure -> Optional.empty());
+                        report.vms().stream().filter(v -> v.name().equals(vm)).findFirst());
     }
 
     /** Fails within seconds unless a host responds about a VM. Internal: not part of the supported API. */
     public CompletionStage<Void> requireResponse(String host, String vm) {
-        return describe(host, vm, "").thenAccept(report -> {});
+        return find(host, vm, DESCRIBE_TIMEOUT).thenAccept(view -> {});
     }
 
     /** Returns a host's views of all its VMs, by name. Fails if the host does not respond. */
@@ -69,7 +73,7 @@ public final class HostDesk {
 
     private CompletionStage<Map<String, VmView>> describeFrom(
             String host, String after, NavigableMap<String, VmView> known) {
-        return describe(host, "", after).thenCompose(report -> {
+        return describe(host, "", after, DESCRIBE_TIMEOUT).thenCompose(report -> {
             report.vms().forEach(view -> known.put(view.name(), view));
             return report.more()
                     ? describeFrom(host, known.lastKey(), known)
@@ -77,7 +81,7 @@ public final class HostDesk {
         });
     }
 
-    private CompletionStage<HostActor.HostReport> describe(String host, String vm, String after) {
-        return ask(host, DESCRIBE_TIMEOUT, "listing the host's VMs", told -> new HostActor.Describe(vm, after, told));
+    private CompletionStage<HostActor.HostReport> describe(String host, String vm, String after, Duration timeout) {
+        return ask(host, timeout, "listing the host's VMs", told -> new HostActor.Describe(vm, after, told));
     }
 }
