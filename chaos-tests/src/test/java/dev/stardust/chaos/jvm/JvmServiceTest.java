@@ -126,6 +126,9 @@ class JvmServiceTest extends OnThreeHosts {
         assertEquals("", shell("site", "cat /file; true"));
         user.out("run -d --name old --from " + user.out("snapshot ls -q site").strip());
         assertEquals("rows\n", shell("old", "cat /file"));
+
+        user.out("deployment rollback app");
+        assertEquals(first, imageOf("site"));
     }
 
     private String importRelease(String version) throws Exception {

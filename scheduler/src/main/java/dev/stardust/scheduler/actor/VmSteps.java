@@ -144,10 +144,13 @@ final class VmSteps {
     /** Whether a changed image replaces the VM's disks. */
     private boolean followsImage(VmEntry before, VmEntry wanted) {
         Rules rules = wanted.ruled();
+        // The earlier file of a rollback may predate the setting with which the VM got its present image.
+        boolean undoes = options.purpose() == DeployOptions.Purpose.ROLLBACK
+                && (before.ruled().freshDisk() != null || before.ruled().recreate() != null);
         return rules.freshDisk() != null
                 || (options.update() != null && options.update().freshDisks())
                 || (rules.keepsDisk() == null
-                        && (rules.recreate() != null || !before.spec().hasWritableDisk()));
+                        && (undoes || rules.recreate() != null || !before.spec().hasWritableDisk()));
     }
 
     /** A change of a secret is no deploy of the file, and users do not choose the image of a file server. */
@@ -280,12 +283,14 @@ final class VmSteps {
         return wanted.with(leftSnapshot ? next.booting() : next);
     }
 
-    /** An image can be replaced by one with the same files, but another command or other variables. */
+    /** An image can be replaced by one with the same files, but another command or other variables. A CD holds no data. */
     private boolean hasOtherImageSettings(VmEntry made, VmEntry wanted) {
-        return wanted.ruled().freshDisk() != null
-                && !options.partial()
+        return !options.partial()
                 && !SpecChange.hasOtherImages(made.spec(), wanted.spec())
-                && !Objects.equals(made.spec().workload(), wanted.spec().workload());
+                && !(Objects.equals(made.spec().workload(), wanted.spec().workload())
+                        && Objects.equals(
+                                made.spec().extras().cd(),
+                                wanted.spec().extras().cd()));
     }
 
     /** Detaches the disks that 'device add' attached beyond those of the file. They keep their data. */
@@ -489,7 +494,10 @@ final class VmSteps {
                         .toList();
         boolean live = options.live().contains(name) && !freshDisk && LiveChanges.FIELDS.containsAll(differences);
         // The caller of a restore has saved the VM's state itself.
-        boolean saves = !options.back() && (freshDisk ? !before.hasDisposableDisks() : before.awaitsDiskSnapshot());
+        // An unfinished replacement saves the disks again, because the VM may have run on them since.
+        boolean saves = !options.back()
+                && !before.hasDisposableDisks()
+                && (freshDisk || before.awaitsDiskSnapshot() || before.awaitsDiskReset());
         VmEntry restarted = freshDisk
                 ? DefaultReplication.withNewDisks(picture, entry)
                 : DefaultReplication.atStart(picture, entry);

@@ -103,7 +103,7 @@ public final class ScheduledJobs {
                 return CompletableFuture.completedStage("scheduled run skipped: "
                         + (view.isEmpty() ? "its host does not report it" : "the previous run has not finished"));
             }
-            boolean fresh = entry.awaitsHost() && entry.revision().resetsDisks() != null;
+            boolean fresh = entry.awaitsDiskReset();
             return new ReplacedDisks(catalog, hosts)
                     .save(picture, vm)
                     .thenCompose(saved -> saved.ok()

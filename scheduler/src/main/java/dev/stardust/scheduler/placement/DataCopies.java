@@ -21,7 +21,7 @@ final class DataCopies {
         if (vm.awaitsDiskSnapshot() && !vm.ruled().acceptsLoss()) {
             return Optional.of("a deploy must save its disks before it replaces them");
         }
-        boolean mayStartEmpty = !shutDown && (vm.ruled().acceptsLoss() || isBeingReset(vm));
+        boolean mayStartEmpty = !shutDown && (vm.ruled().acceptsLoss() || vm.awaitsDiskReset());
         if (DefaultReplication.wouldLoseWrites(vm) && !mayStartEmpty) {
             return Optional.of(
                     picture.hosts().size() < DefaultReplication.LEAST_HOSTS
@@ -40,11 +40,6 @@ final class DataCopies {
                         && memory.replica() == null
                         && !vm.ruled().acceptsLoss())
                 .map(memory -> "its persistent memory has no replica yet");
-    }
-
-    /** Whether a deploy or a restore is about to discard the disks anyway. */
-    private static boolean isBeingReset(VmEntry vm) {
-        return vm.awaitsHost() && vm.revision().resetsDisks() != null;
     }
 
     /** A job's disks get their mirrors at its first run. A pending change may have just turned the replication on. */

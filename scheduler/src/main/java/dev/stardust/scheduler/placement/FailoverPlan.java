@@ -329,7 +329,7 @@ public final class FailoverPlan {
                     .forEach(kind -> when.add(picture.unchanged(kind, step.vm())));
             then.addAll(handOver(picture, step));
             VmEntry before = picture.vms().get(step.vm());
-            if (before.awaitsHost() && before.revision().resetsDisks() != null) {
+            if (before.awaitsDiskReset()) {
                 then.addAll(DiskReplicas.deleteAll(picture, step.vm()));
             }
         }

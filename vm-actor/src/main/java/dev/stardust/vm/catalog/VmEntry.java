@@ -209,6 +209,11 @@ public record VmEntry(
         return revision != null && revision.pending() != null;
     }
 
+    /** Whether a deploy or a restore is about to replace the VM's disks. */
+    public boolean awaitsDiskReset() {
+        return awaitsHost() && revision.resetsDisks() != null;
+    }
+
     /** Whether a deploy is about to replace disks that must become a snapshot first. */
     public boolean awaitsDiskSnapshot() {
         return awaitsHost() && revision.savesDisks() != null;
