@@ -388,13 +388,19 @@ final class TranslationTest {
     }
 
     @Test
-    void recreateAtTheTopAppliesToTheServices() throws IOException {
-        assertEquals(
-                true,
-                vms(translate("x-stardust: {recreate: true}\nservices: {a: {image: a}}"))
-                        .get("my-app-a")
-                        .rules()
-                        .recreate());
+    void aRootIsDisposableUnlessTheFileKeepsIt() throws IOException {
+        String service = "services: {a: {image: a, restart: always%s}}";
+
+        assertEquals("true true", describeRoot(service.formatted("")));
+        assertEquals("null false", describeRoot("x-stardust: {recreate: false}\n" + service.formatted("")));
+        assertEquals("null false", describeRoot(service.formatted(", x-stardust: {recreate: false}")));
+        assertEquals("true false", describeRoot(service.formatted(", x-stardust: {durability: replicated}")));
+    }
+
+    /** Returns whether a deploy, and whether a failover, may discard the root of service a. */
+    private String describeRoot(String file) throws IOException {
+        Rules rules = vms(translate(file)).get("my-app-a").rules();
+        return rules.recreate() + " " + rules.acceptsLoss();
     }
 
     @Test
