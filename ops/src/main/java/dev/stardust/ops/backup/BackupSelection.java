@@ -2,6 +2,7 @@ package dev.stardust.ops.backup;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.deployment.OwnVolumes;
 import dev.stardust.ops.input.Names;
 import dev.stardust.ops.resource.Buckets.RestoreSelection;
 import dev.stardust.vm.catalog.Json;
@@ -10,7 +11,9 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SecretReferences;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.catalog.VolumeOwner;
 import dev.stardust.vm.spec.DeployOverrides;
+import dev.stardust.vm.spec.DeploymentSpec;
 import dev.stardust.vm.spec.VmSpec;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.ArrayList;
@@ -111,12 +114,13 @@ final class BackupSelection {
         Map<String, BackupState.Volume> volumes = new TreeMap<>();
         specs.forEach(spec -> addSecrets(spec, keys));
         Set<String> mounted = Stream.concat(
-                        specs.stream().map(ResolvedSpec::extras),
+                        specs.stream()
+                                .flatMap(spec -> spec.extras().volumes().stream())
+                                .map(VolumeMount::name),
                         file.vms().stream()
                                 .filter(vm -> !members.containsKey(vm.name()))
-                                .map(VmSpec::extras))
-                .flatMap(extras -> extras.volumes().stream())
-                .map(VolumeMount::name)
+                                .flatMap(vm -> vm.extras().volumes().stream())
+                                .flatMap(mount -> volumeFor(mount.name(), file.spec(), all).stream()))
                 .collect(Collectors.toSet());
         mounted.stream()
                 .filter(all.volumes()::containsKey)
@@ -138,6 +142,22 @@ final class BackupSelection {
         entries.keySet().retainAll(keys);
         return new BackupState(
                 entries, volumes, membersOf(name, all.vms()), membersOf(name, all.stopped()), all.keyId(), warnings);
+    }
+
+    /** Returns the volume that a name in the file stands for. Another deployment may have taken the name itself. */
+    private static Optional<String> volumeFor(String name, DeploymentSpec file, BackupState all) {
+        BackupState.Volume named = all.volumes().get(name);
+        if (file.prefix().isEmpty() || file.scopes().external().contains(name)) {
+            return Optional.of(name);
+        }
+        VolumeOwner self = new VolumeOwner(file.name(), null);
+        return all.volumes().entrySet().stream()
+                .filter(volume -> self.equals(volume.getValue().entry().owner()))
+                .map(Map.Entry::getKey)
+                .filter(volume -> volume.equals(name) || OwnVolumes.isSubstitute(volume, name))
+                .findFirst()
+                .or(() -> Optional.of(name)
+                        .filter(same -> named == null || named.entry().owner() == null));
     }
 
     private static void addSecrets(ResolvedSpec vm, Set<String> keys) {

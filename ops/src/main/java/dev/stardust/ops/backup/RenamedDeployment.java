@@ -3,6 +3,7 @@ package dev.stardust.ops.backup;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.deployment.CloneOverrides;
+import dev.stardust.ops.deployment.OwnVolumes;
 import dev.stardust.ops.input.Names;
 import dev.stardust.vm.catalog.CloneEntry;
 import dev.stardust.vm.catalog.Kind;
@@ -24,6 +25,7 @@ import java.util.Iterator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Function;
@@ -139,10 +141,12 @@ final class RenamedDeployment {
 
     /** The volumes that an image declares are not in the file. They are named after their VM. */
     private void nameImageVolumes(ResolvedSpec vm) {
-        vm.extras().volumes().stream()
-                .filter(mount -> mount.name().equals(VolumeMount.nameFor(vm.name(), mount.path())))
-                .forEach(mount ->
-                        volumeNames.putIfAbsent(mount.name(), VolumeMount.nameFor(vmName(vm.name()), mount.path())));
+        for (VolumeMount mount : vm.extras().volumes()) {
+            String ofImage = VolumeMount.nameFor(vm.name(), mount.path());
+            if (mount.name().equals(ofImage) || OwnVolumes.isSubstitute(mount.name(), ofImage)) {
+                volumeNames.putIfAbsent(ofImage, VolumeMount.nameFor(vmName(vm.name()), mount.path()));
+            }
+        }
     }
 
     private void addSnapshot(SnapshotEntry snapshot, Map<String, String> entries) {
@@ -182,8 +186,14 @@ final class RenamedDeployment {
         return inFile.containsKey(old) ? inFile.get(old).name() : renamed(old);
     }
 
+    /** The copy of a substitute gets the plain name, because a long name's substitute contains a hash of that name. */
     private String volumeName(String old) {
-        return volumeNames.getOrDefault(old, renamed(old));
+        return Optional.ofNullable(volumeNames.get(old))
+                .or(() -> volumeNames.entrySet().stream()
+                        .filter(names -> OwnVolumes.isSubstitute(old, names.getKey()))
+                        .map(Map.Entry::getValue)
+                        .findFirst())
+                .orElseGet(() -> renamed(old));
     }
 
     /** Returns the new name of something that the file does not list. */

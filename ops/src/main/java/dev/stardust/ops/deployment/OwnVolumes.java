@@ -27,7 +27,7 @@ import java.util.stream.Stream;
  * Finds the volumes that the prefixed names of a file stand for. If a name is taken by the volume of another deployment, or by
  * an anonymous volume of a removed one, the deployment gets a substitute: {@code NAME--2}, {@code NAME--3} and so on.
  */
-final class OwnVolumes {
+public final class OwnVolumes {
     private static final Pattern SUBSTITUTE = Pattern.compile("(.+)--[1-9][0-9]{0,5}");
     private static final int MAX_STEM = 55;
 
@@ -114,6 +114,12 @@ final class OwnVolumes {
         return !isAnonymous
                 || volume.origin() != null
                 || DeploymentEntry.of(picture, file.name()).isPresent();
+    }
+
+    /** Whether a volume has the name of a substitute for {@code name}. */
+    public static boolean isSubstitute(String volume, String name) {
+        Matcher substitute = SUBSTITUTE.matcher(volume);
+        return substitute.matches() && substitute.group(1).equals(stem(name));
     }
 
     private static String stem(String name) {

@@ -16,6 +16,7 @@ import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.catalog.VolumeOwner;
 import dev.stardust.vm.network.ClusterInterface;
 import dev.stardust.vm.network.PublishedPort;
 import dev.stardust.vm.spec.CloneSettings;
@@ -196,6 +197,59 @@ class RenamedDeploymentTest {
         assertEquals(
                 Set.of("shop-db-backup"),
                 BackupSelection.snapshotsOf(restoredAs("shop")).keySet());
+    }
+
+    @Test
+    void aVmWithABindGetsItsOwnVolumeAndNotTheNamesakeOfAnotherDeployment() {
+        deploy(SHOP);
+        substitute("shop-web", "shop-files", "shop-files--2");
+        entries.put(
+                Kind.SNAPSHOTS.key("shop-web-backup"),
+                Kind.SNAPSHOTS.write(SnapshotEntry.builder()
+                        .spec(vms.remove("shop-web").spec())
+                        .made("today")
+                        .build()
+                        .marked(SnapshotEntry.BACKUP, true)));
+        vms.remove("shop-db");
+        volumes.put("shop-data", volumeOf("other", "external"));
+
+        assertEquals(Map.of("shop-data", "external", "shop-files--2", "own"), contents(restoredAs("shop")));
+        assertEquals(Map.of("trial-shop-data", "external", "trial-files", "own"), contents(restoredAs("trial")));
+
+        entries.remove(Kind.SNAPSHOTS.key("shop-web-backup"));
+        assertEquals(Map.of("shop-data", "external", "shop-files--2", "own"), contents(restoredAs("shop")));
+    }
+
+    @Test
+    void theCopyOfASubstituteGetsTheNameThatItsNextDeployLooksFor() {
+        String path = "/opt/application/server/configuration/certificates";
+        String ofImage = VolumeMount.nameFor("shop-db", path);
+        deploy("{name: shop, prefix: true, vms: [{name: db}]}");
+        VmEntry db = vms.get("shop-db");
+        vms.put("shop-db", db.with(db.spec().withVolumes(List.of(new VolumeMount(ofImage, path, false, 16)))));
+        substitute("shop-db", ofImage, VolumeMount.shortened(ofImage, 55) + "--2");
+
+        assertEquals(Map.of(VolumeMount.nameFor("trial-db", path), "own"), contents(restoredAs("trial")));
+    }
+
+    /** Gives a VM's only volume another name, because another deployment has taken its own. */
+    private void substitute(String name, String taken, String substitute) {
+        VmEntry vm = vms.get(name);
+        VolumeMount mount = vm.spec().extras().volumes().get(0).named(substitute);
+        vms.put(name, vm.with(vm.spec().withVolumes(List.of(mount))));
+        volumes.put(taken, volumeOf("other", "foreign"));
+        volumes.put(substitute, volumeOf("shop", "own"));
+    }
+
+    private static BackupState.Volume volumeOf(String deployment, String content) {
+        return new BackupState.Volume(new VolumeEntry("h", 16, null), content)
+                .ownedBy(new VolumeOwner(deployment, null));
+    }
+
+    private static Map<String, String> contents(BackupState backup) {
+        Map<String, String> contents = new TreeMap<>();
+        backup.volumes().forEach((name, volume) -> contents.put(name, volume.content()));
+        return contents;
     }
 
     @Test
