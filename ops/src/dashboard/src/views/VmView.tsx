@@ -46,7 +46,8 @@ function Settings({ vm }: { vm: Schemas["VmsDetails"] }) {
           "Mounts",
           lines(
             vm.volumes?.map(
-              (mount) => `${mount.name ?? mount.folder} at ${mount.path}${mount.readOnly ? ", read-only" : ""}`,
+              (mount) =>
+                `${mount.name ?? mount.folder} at ${mount.path}${mount.readOnly ? ", read-only" : ""}${mount.nolock ? ", nolock" : ""}`,
             ),
           ),
         ],

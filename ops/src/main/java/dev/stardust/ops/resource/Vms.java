@@ -468,6 +468,7 @@ public final class Vms {
      * @param name the volume's name, or null
      * @param folder the host directory, or null
      * @param serial the serial number of the volume's disk, or null
+     * @param nolock true if other VMs may write to the host directory too, otherwise null
      */
     public record Mount(
             String name,
@@ -476,12 +477,8 @@ public final class Vms {
             boolean readOnly,
             String serial,
             Boolean replicated,
-            Boolean dedup) {
-        /** A mount without the settings of a volume. */
-        public Mount(String name, String folder, String path, boolean readOnly) {
-            this(name, folder, path, readOnly, null, null, null);
-        }
-    }
+            Boolean dedup,
+            Boolean nolock) {}
 
     /**
      * The current state of a VM's virtual device.

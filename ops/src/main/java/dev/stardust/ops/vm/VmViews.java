@@ -172,7 +172,7 @@ public final class VmViews {
                 .toList();
     }
 
-    private static List<Vms.Mount> mounts(Extras extras) {
+    static List<Vms.Mount> mounts(Extras extras) {
         Stream<Vms.Mount> volumes = extras.volumes().stream()
                 .map(volume -> new Vms.Mount(
                         volume.name(),
@@ -181,11 +181,14 @@ public final class VmViews {
                         volume.readOnly(),
                         volume.serial(),
                         volume.replicated(),
-                        volume.dedup()));
+                        volume.dedup(),
+                        null));
         Stream<Vms.Mount> folders = extras.folders().stream()
-                .map(folder -> new Vms.Mount(null, folder.folder(), folder.path(), folder.readOnly()));
+                .map(folder -> new Vms.Mount(
+                        null, folder.folder(), folder.path(), folder.readOnly(), null, null, null, folder.nolock()));
         Stream<Vms.Mount> shares = extras.shares().stream()
-                .map(share -> new Vms.Mount(share.volume(), null, share.path(), share.readOnly(), null, true, null));
+                .map(share ->
+                        new Vms.Mount(share.volume(), null, share.path(), share.readOnly(), null, true, null, null));
         return Stream.of(volumes, folders, shares).flatMap(mounts -> mounts).toList();
     }
 
