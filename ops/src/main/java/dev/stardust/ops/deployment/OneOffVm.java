@@ -9,7 +9,9 @@ import dev.stardust.ops.input.SpecParser;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.Revision;
+import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.DeployOverrides;
 import dev.stardust.vm.spec.DeploymentSpec;
 import dev.stardust.vm.spec.FolderMount;
@@ -25,10 +27,18 @@ import java.util.stream.Stream;
 /**
  * A standalone VM with the settings of a deployment's entry, as for {@code docker compose run}.
  *
- * @param service the entry's first VM, as the current revision describes it
+ * @param file the current revision's file
+ * @param service the entry's first VM in that file
  * @param own the request's name, command, variables, user, working directory and terminal
  */
-record OneOffVm(Picture picture, String deployment, Revision revision, VmSpec service, VmSpec own, boolean skipsBusy) {
+record OneOffVm(
+        Picture picture,
+        String deployment,
+        Revision revision,
+        DeploymentSpec file,
+        VmSpec service,
+        VmSpec own,
+        boolean skipsBusy) {
     private static final int MAX_NAMED = 30;
     private static final Set<String> FIELDS =
             Set.of("name", "command", "args", "env", "user", "workdir", "tty", "stdin");
@@ -56,6 +66,7 @@ record OneOffVm(Picture picture, String deployment, Revision revision, VmSpec se
                 picture,
                 deployment,
                 revision,
+                file,
                 find(file, source.path("entry").asText()),
                 SpecParser.parseOne(request, DeployOverrides.NONE).vms().get(0),
                 source.path("skipBusyVolumes").asBoolean());
@@ -108,6 +119,7 @@ record OneOffVm(Picture picture, String deployment, Revision revision, VmSpec se
         List<VolumeMount> deployed = picture.find(Kind.VMS, service.name())
                 .map(vm -> vm.spec().extras().volumes())
                 .orElse(List.of());
+        List<VolumeMount> planned = plannedVolumes();
         List<VolumeMount> volumes = service.extras().volumes().stream()
                 // As in Docker, a one-off VM does not get the service's anonymous volumes.
                 .filter(mount -> !mount.name().startsWith(VolumeMount.nameFor(service.replicaGroup(), mount.path())))
@@ -115,7 +127,7 @@ record OneOffVm(Picture picture, String deployment, Revision revision, VmSpec se
                         .filter(had -> had.path().equals(mount.path()))
                         .findFirst()
                         .map(had -> mount.named(had.name()).sized(0))
-                        .orElse(mount))
+                        .orElseGet(() -> planned.get(service.extras().volumes().indexOf(mount))))
                 .filter(mount -> !skipsBusy || isFree(mount, active))
                 .toList();
         volumes.stream().filter(mount -> !isFree(mount, active)).findFirst().ifPresent(mount -> {
@@ -133,6 +145,28 @@ record OneOffVm(Picture picture, String deployment, Revision revision, VmSpec se
                 .filter(mount -> !skipsBusy || isFree(mount, active))
                 .toList();
         return service.oneOff(own.name(), own.workload(), volumes, folders);
+    }
+
+    /** Returns the service's mounts with the volumes that a deploy would choose. No image is needed for that choice. */
+    private List<VolumeMount> plannedVolumes() {
+        List<VmEntry> vms = file.vms().stream()
+                .map(vm -> VmEntry.of(
+                        vm,
+                        ResolvedSpec.builder()
+                                .name(vm.name())
+                                .boot(vm.boot())
+                                .extras(vm.extras())
+                                .build(),
+                        deployment,
+                        ""))
+                .toList();
+        OwnVolumes volumes = new OwnVolumes(picture, file, vms);
+        List<VmEntry> wanted = List.of(vms.get(file.vms().indexOf(service)));
+        return volumes.applied(FirstReplicaVolumes.applied(picture, deployment, wanted, volumes))
+                .get(0)
+                .spec()
+                .extras()
+                .volumes();
     }
 
     /** Bound directories are on the service's host, whichever node has received the request. */

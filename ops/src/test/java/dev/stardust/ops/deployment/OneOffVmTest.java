@@ -9,6 +9,8 @@ import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.catalog.VolumeOwner;
 import dev.stardust.vm.spec.DeploymentSpec;
 import dev.stardust.vm.spec.VmSpec;
 import java.util.List;
@@ -46,12 +48,31 @@ class OneOffVmTest {
         Picture picture = Picture.of(RegistryState.EMPTY)
                 .with(List.of(Kind.VMS.put("db", new VmEntry(deployed, "shop", "", null, null))));
         Vms.Vm[] all = {new ObjectMapper().convertValue(Map.of("name", "db", "state", stateOfService), Vms.Vm.class)};
-        VmSpec vm = new OneOffVm(picture, "shop", null, SERVICE, SERVICE, true).spec(all);
+        VmSpec vm = new OneOffVm(
+                        picture, "shop", null, new DeploymentSpec("shop", List.of(SERVICE)), SERVICE, SERVICE, true)
+                .spec(all);
         return Stream.concat(
                         vm.extras().mountPoints().stream(),
                         vm.workload().secretUses().stream()
                                 .map(use -> use.file().path()))
                 .toList();
+    }
+
+    @Test
+    void aServiceWithoutAVmGetsNoVolumeOfAnotherDeployment() {
+        DeploymentSpec file = DeploymentSpec.parse(
+                "d.yaml",
+                "{name: shop, prefix: true, vms: [{name: db, image: db, volumes: [{name: test-data, path: /d}]}]}");
+        VmSpec db = file.vms().get(0);
+        VolumeEntry volume = new VolumeEntry("host", 16);
+        Picture picture = Picture.of(RegistryState.EMPTY)
+                .with(List.of(
+                        Kind.VOLUMES.put("shop-test-data", volume.withOwner(new VolumeOwner("shop-test", null))),
+                        Kind.VOLUMES.put("shop-test-data--2", volume.withOwner(new VolumeOwner("shop", null)))));
+
+        VmSpec vm = new OneOffVm(picture, "shop", null, file, db, db, false).spec(new Vms.Vm[0]);
+
+        assertEquals("shop-test-data--2", vm.extras().volumes().get(0).name());
     }
 
     @Test
