@@ -38,6 +38,8 @@ final class RestartPolicy {
         // Without live migration a drain moves a workload by restarting it.
         starts |= drained && !vm.spec().hypervisor().driver().has(Capability.SAVE_MEMORY);
         starts |= vm.wasStoppedFor(StopCause.Kind.MOVE) || vm.wasStoppedFor(StopCause.Kind.SHUTDOWN);
+        // The reboot of the host has failed the deploy that would have started the VM.
+        starts |= hasYielded(vm) && !boot.equals(vm.stoppedIn()) && rules.restart() != Rules.Restart.NEVER;
         return starts
                 ? OptionalLong.of(RetryPolicy.BACKOFF.delay(vm.restarts() + 1L).toMillis())
                 : OptionalLong.empty();
@@ -63,6 +65,11 @@ final class RestartPolicy {
         return vm.stoppedIn() == null && hasFailed(vm) && isGivenUp(rules, vm)
                 ? "gave up after " + vm.restarts() + " restarts"
                 : "";
+    }
+
+    /** Whether a deploy has stopped the VM only for as long as a job needs its volume. */
+    static boolean hasYielded(VmRecord vm) {
+        return StopCause.YIELDED_TO_JOB.equals(vm.stopCause());
     }
 
     private static boolean isGivenUp(Rules rules, VmRecord vm) {

@@ -50,11 +50,13 @@ final class RestartTracker {
     }
 
     /**
-     * Returns the record after a stop request. A stopped VM that is not due to restart keeps its original stop cause.
+     * Returns the record after a stop request. A stopped VM that is not due to restart keeps its original stop cause,
+     * unless it has only yielded to a job.
      */
     VmRecord stopped(VmRecord vm, StopCause cause) {
         boolean wasDown = vm.state().rests() && delayMs(vm).isEmpty();
-        boolean replaces = cause.outlasts(vm.stopCause()) && (!wasDown || cause.kind() == StopCause.Kind.UNWANTED);
+        boolean replaces = (cause.outlasts(vm.stopCause()) && (!wasDown || cause.kind() == StopCause.Kind.UNWANTED))
+                || (RestartPolicy.hasYielded(vm) && cause.kind() == StopCause.Kind.REQUEST);
         return (replaces ? vm.withStopCause(cause) : vm).withRestartState(BOOT, vm.restarts());
     }
 
@@ -127,11 +129,15 @@ final class RestartTracker {
                 && (check == null || check.restart() == null);
     }
 
-    /** A VM that a drain stopped still counts if its policy restarts it, so that another host may take it over. */
+    /**
+     * A VM still counts if it has yielded to a job, or if a drain stopped it and its policy restarts it. Another host may then
+     * take it over.
+     */
     private boolean isToRun(VmRecord vm, VmState state) {
         return vm.stoppedIn() == null
                 ? !state.rests() || reboots(vm) || delayMs(vm).isPresent()
-                : vm.wasStoppedToLeave() && delayMs(vm).isPresent();
+                : RestartPolicy.hasYielded(vm)
+                        || (vm.wasStoppedToLeave() && delayMs(vm).isPresent());
     }
 
     /** Returns the VM's status for other nodes and for users. {@code machine} may be null. */
@@ -164,6 +170,6 @@ final class RestartTracker {
         if (delayMs(vm).isPresent()) {
             return ReasonCode.RESTART_PENDING;
         }
-        return StopCause.YIELDED_TO_JOB.equals(vm.stopCause()) ? ReasonCode.YIELDED_TO_JOB : vm.reasonCode();
+        return RestartPolicy.hasYielded(vm) ? ReasonCode.YIELDED_TO_JOB : vm.reasonCode();
     }
 }

@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.vm.actor.Care;
 import dev.stardust.vm.actor.StopCause;
 import dev.stardust.vm.actor.VmRecord;
 import dev.stardust.vm.actor.VmState;
@@ -13,6 +14,7 @@ import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Rules;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -56,6 +58,30 @@ class RestartPolicyTest {
             VmRecord stopped = DONE.withRestartState(boot, 0).withStopCause(StopCause.HOST_SHUTDOWN);
             assertEquals(List.of(Rules.Restart.values()), startedBy(stopped));
         }
+    }
+
+    @Test
+    void aVmThatHasYieldedToAJobStartsOnlyAfterAReboot() {
+        VmRecord yielded = DONE.withStopCause(StopCause.YIELDED_TO_JOB);
+
+        assertEquals(List.of(), startedBy(yielded.withRestartState(BOOT, 0)));
+        assertEquals(
+                List.of(Rules.Restart.ON_FAILURE, Rules.Restart.UNLESS_STOPPED, Rules.Restart.ALWAYS),
+                startedBy(yielded.withRestartState("an earlier boot", 0)));
+    }
+
+    @Test
+    void aVmThatHasYieldedToAJobCanFailOverUntilAUserStopsIt() {
+        RestartTracker tracker = new RestartTracker(Care.NONE);
+        VmRecord stopping = tracker.stopped(VmRecord.of("vm", SPEC, 1, VmState.RUNNING, ""), StopCause.YIELDED_TO_JOB);
+        VmRecord yielded = DONE.withRestartState(stopping.stoppedIn(), 0).withStopCause(stopping.stopCause());
+        Predicate<VmRecord> isToRun =
+                vm -> tracker.view(vm, vm.state(), 0, null, "", null).toRun();
+
+        assertTrue(isToRun.test(stopping));
+        assertTrue(isToRun.test(yielded));
+        assertFalse(isToRun.test(tracker.stopped(yielded, StopCause.requestedBy("alice"))));
+        assertFalse(isToRun.test(tracker.stopped(DONE, StopCause.YIELDED_TO_JOB)));
     }
 
     @Test
