@@ -354,6 +354,7 @@ public final class HostServices implements SpareMachines.Host {
     }
 
     void close() {
+        folderLocks.close();
         drivers.close();
         requests.windows().close();
     }

@@ -13,10 +13,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
 
 /**
  * Lets one kernel at a time write to a directory or a file of this host. A guest's file locks and shared mappings stay in its
- * own kernel, so a second writer would corrupt a database. Containers share the host's kernel. Thread-safe.
+ * own kernel, so a second writer would corrupt a database. Containers share the host's kernel. Other nodes on the same machine
+ * count too, while they run. Thread-safe.
  */
 public final class FolderLocks {
     /**
@@ -24,7 +26,7 @@ public final class FolderLocks {
      *
      * @param lineage the inodes of the source and of all directories above it, so that links and other mounts of it match
      */
-    private record Lock(String folder, boolean hostLocks, List<Object> lineage) {
+    private record Lock(String folder, boolean hostLocks, List<Object> lineage, WriterMarks.Writer writer) {
         boolean excludes(Lock other) {
             return !(hostLocks && other.hostLocks)
                     && (lineage.contains(other.lineage.get(0)) || other.lineage.contains(lineage.get(0)));
@@ -32,13 +34,22 @@ public final class FolderLocks {
     }
 
     private final Map<String, List<Lock>> held = new TreeMap<>();
+    private final WriterMarks marks = new WriterMarks();
 
     /** Replaces the locks of a VM by those that this spec needs. Blocks, and fails with CONFLICT if another VM has one. */
     public void acquire(ResolvedSpec vm) {
         List<Lock> wanted = locksOf(vm);
         synchronized (this) {
             wanted.forEach(lock -> requireFree(vm.name(), lock));
+            List<Lock> before = held.getOrDefault(vm.name(), List.of());
             put(vm.name(), wanted);
+            wanted.stream()
+                    .filter(lock -> marks.isExcluded(lock.writer))
+                    .findFirst()
+                    .ifPresent(lock -> {
+                        put(vm.name(), before);
+                        throw conflict(vm.name(), lock, "a VM of another node on this machine writes there", "that VM");
+                    });
         }
     }
 
@@ -51,8 +62,17 @@ public final class FolderLocks {
         put(vm, List.of());
     }
 
+    /** Releases all locks, as the exit of the node's process does. */
+    public synchronized void close() {
+        List.copyOf(held.keySet()).forEach(this::release);
+    }
+
     private synchronized void put(String vm, List<Lock> locks) {
         held.compute(vm, (name, before) -> locks.isEmpty() ? null : locks);
+        marks.set(held.values().stream()
+                .flatMap(List::stream)
+                .flatMap(lock -> lock.writer.own().stream())
+                .collect(Collectors.toSet()));
     }
 
     private void requireFree(String vm, Lock wanted) {
@@ -60,19 +80,27 @@ public final class FolderLocks {
                 .filter(lock -> !other.equals(vm) && lock.excludes(wanted))
                 .findFirst()
                 .ifPresent(lock -> {
-                    throw new ClusterException(
-                            ErrorCode.CONFLICT,
-                            "VM " + vm + " cannot write to " + wanted.folder + " while VM " + other + " writes to "
-                                    + lock.folder + ": " + FolderWriters.DANGER + ". Stop " + other
-                                    + ", or add ':ro' to the mount. If the programs need no locks, add ':nolock' ('locks: false' in a deployment file)");
+                    throw conflict(vm, wanted, "VM " + other + " writes to " + lock.folder, other);
                 }));
+    }
+
+    private static ClusterException conflict(String vm, Lock wanted, String cause, String other) {
+        return new ClusterException(
+                ErrorCode.CONFLICT,
+                "VM " + vm + " cannot write to " + wanted.folder + " while " + cause + ": " + FolderWriters.DANGER
+                        + ". Stop " + other
+                        + ", or add ':ro' to the mount. If the programs need no locks, add ':nolock' ('locks: false' in a deployment file)");
     }
 
     private static List<Lock> locksOf(ResolvedSpec vm) {
         return vm.extras().folders().stream()
                 .filter(FolderMount::needsLocks)
-                .map(mount ->
-                        new Lock(mount.folder(), vm.hypervisor().sharesHostLocks(), lineage(Path.of(mount.folder()))))
+                .map(mount -> new Lock(
+                        mount.folder(),
+                        vm.hypervisor().sharesHostLocks(),
+                        lineage(Path.of(mount.folder())),
+                        WriterMarks.writerTo(
+                                Path.of(mount.folder()), vm.hypervisor().sharesHostLocks())))
                 .toList();
     }
 

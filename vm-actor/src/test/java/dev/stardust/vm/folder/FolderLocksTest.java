@@ -11,9 +11,14 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledOnOs;
+import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 final class FolderLocksTest {
     @TempDir
@@ -26,6 +31,11 @@ final class FolderLocksTest {
         Files.createDirectories(host.resolve("data/in"));
         Files.createDirectories(host.resolve("data2"));
         Files.createSymbolicLink(host.resolve("link"), host.resolve("data/in"));
+    }
+
+    @AfterEach
+    void releaseLocks() {
+        locks.close();
     }
 
     private FolderMount writing(String path) {
@@ -55,6 +65,40 @@ final class FolderLocksTest {
         start("uploads", new FolderMount(host.resolve("data").toString(), "/m", false, null, true));
         locks.release("a");
         start("b", writing("link"));
+    }
+
+    @ParameterizedTest
+    @EnabledOnOs(OS.LINUX)
+    @CsvSource({
+        "data, AUTO, data, AUTO, true",
+        "data, AUTO, link, AUTO, true",
+        "data/in, AUTO, data, AUTO, true",
+        "data/a, AUTO, data/a, AUTO, true",
+        "data/a, AUTO, data, CONTAINER, true",
+        "data, CONTAINER, data/a, AUTO, true",
+        "data, CONTAINER, data/in, CONTAINER, false",
+        "data/a, AUTO, data/b, AUTO, false",
+        "data, AUTO, data2, AUTO, false"
+    })
+    void aWriterOfAnotherNodeOnThisMachineCountsUntilItStops(
+            String first, Hypervisor firstKind, String second, Hypervisor secondKind, boolean refused)
+            throws IOException {
+        Files.createFile(host.resolve("data/a"));
+        Files.createFile(host.resolve("data/b"));
+        FolderLocks otherNode = new FolderLocks();
+        otherNode.acquire(spec("a", firstKind, writing(first)));
+        ResolvedSpec vm = spec("b", secondKind, writing(second));
+
+        if (refused) {
+            String message = assertThrows(ClusterException.class, () -> locks.acquire(vm))
+                    .getMessage();
+            assertTrue(message.contains("another node on this machine"), message);
+            // The refused VM has left no mark.
+            otherNode.acquire(spec("a", firstKind, writing(first)));
+            otherNode.release("a");
+        }
+        locks.acquire(vm);
+        otherNode.close();
     }
 
     @Test
