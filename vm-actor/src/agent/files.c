@@ -92,7 +92,8 @@ static void mount_kept(const struct frame *frame) {
     if (source == NULL) {
         job_exit(errno, "its content has not arrived");
     }
-    kept_mount(source, job_text(frame, T_FOLDER), job_text(frame, T_PATH), number_field(frame, T_CODE, 0) != 0);
+    kept_mount(source, number_field(frame, T_MODIFIED, 0), job_text(frame, T_FOLDER), job_text(frame, T_PATH),
+               number_field(frame, T_CODE, 0) != 0);
 }
 
 static void remember_kept(const struct frame *frame) { mounted[number_field(frame, T_VALUE, MAX_SLOTS)] = true; }

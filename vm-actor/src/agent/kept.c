@@ -15,7 +15,10 @@
 
 enum { PART_BYTES = 16 << 10, MODES = 07777 };
 
-/* The entries of the volume. `applied` is the last version of the source, against which both sides are compared. */
+/*
+ * The entries of the volume. `applied` is the last version of the source, against which both sides are compared. Its
+ * modification time is the time at which that version was submitted.
+ */
 static const char file[] = "file";
 static const char applied[] = "applied";
 static const char unfinished[] = "new";
@@ -84,19 +87,36 @@ static void apply_pending(void) {
     rename_durably(pending, applied);
 }
 
-static void update(const char *source) {
+static uint64_t modified_ms(const char *path) {
+    struct timespec time = status_of(path).st_mtim;
+    return (uint64_t)time.tv_sec * 1000 + (uint64_t)time.tv_nsec / 1000000;
+}
+
+static void set_modified_ms(const char *path, uint64_t ms) {
+    struct timespec time = {.tv_sec = (time_t)(ms / 1000), .tv_nsec = (long)(ms % 1000) * 1000000};
+    int fd = open(path, O_RDONLY | O_NOFOLLOW);
+    require(fd >= 0 && futimens(fd, (struct timespec[]){time, time}) == 0 && fsync(fd) == 0 && close(fd) == 0);
+}
+
+static void update(const char *source, uint64_t submitted_ms) {
     if (exists(pending)) {
         apply_pending();
     }
     bool is_new = !exists(file);
+    if (!is_new && submitted_ms < modified_ms(applied)) {
+        return; /* After a rollback, or beside a VM of a later deploy. */
+    }
     if (is_new || !has_same_content(source, applied)) {
         if (!is_new && !has_same_content(file, source) && !has_same_content(file, applied)) {
             job_exit(EEXIST, "the file has changed both in the VM and at its source. Undo the edit of the source and deploy. "
                              "Then fetch the VM's file with 'stardust cp'");
         }
         copy(source, unfinished);
+        set_modified_ms(unfinished, submitted_ms);
         rename_durably(unfinished, pending);
         apply_pending();
+    } else if (submitted_ms > modified_ms(applied)) {
+        set_modified_ms(applied, submitted_ms);
     }
     struct stat wanted = status_of(source);
     struct stat had = status_of(applied);
@@ -106,14 +126,14 @@ static void update(const char *source) {
     }
 }
 
-void kept_mount(const char *source, const char *volume, const char *path, bool read_only) {
+void kept_mount(const char *source, uint64_t submitted_ms, const char *volume, const char *path, bool read_only) {
     if (chdir(volume) < 0 || status_of(".").st_dev == status_of("..").st_dev) {
         job_exit(ENOENT, "no volume is mounted at %s", volume);
     }
     /* The VMs of a shared volume can start at the same time. The exit of the job releases the lock. */
     int fd = open(lock, O_RDWR | O_CREAT | O_NOFOLLOW, 0600);
     require(fd >= 0 && flock(fd, LOCK_EX) == 0);
-    update(source);
+    update(source, submitted_ms);
     if (!folders_bind_file(file, path, read_only)) {
         job_exit(errno, "cannot mount the file: %s", strerror(errno));
     }

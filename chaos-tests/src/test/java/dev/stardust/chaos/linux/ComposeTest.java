@@ -85,6 +85,13 @@ class ComposeTest {
               outsider: {<<: *idle, image: box, x-stardust: {runtime: container}}
             """;
 
+    private static final String KEEPING =
+            """
+            name: keep
+            services:
+              app: {image: sqlite, mem_limit: 32m, command: sleep 9999, stop_grace_period: 0s, volumes: ["./state:/state"], x-stardust: {runtime: container}}
+            """;
+
     private Operator user;
     private Cli cli;
     private Path directory;
@@ -160,6 +167,7 @@ class ComposeTest {
             assertTrue(run("convert").ok().out().contains("name: db.var-cache\n"));
 
             assertBoundDirectoryBecomesASharedVolume();
+            assertARollbackLeavesAKeptFileAlone();
         }
     }
 
@@ -206,6 +214,21 @@ class ComposeTest {
 
         String plan = run("plan").ok().out();
         assertTrue(plan.contains("inotify") && !plan.contains("restart ") && !plan.contains("pins"), plan);
+    }
+
+    private void assertARollbackLeavesAKeptFileAlone() throws Exception {
+        write(KEEPING);
+        Path state = Files.writeString(directory.resolve("state"), "first\n");
+        run("deploy", "--binds", "volumes").ok();
+        Files.writeString(state, "second\n");
+        run("deploy").ok();
+        user.out("deployment rollback keep");
+        assertEquals("second\n", user.shell("keep-app", "cat /state"));
+
+        Files.writeString(state, "first\n");
+        assertContains(run("deploy"), 0, "stardust restart keep-app");
+        user.out("restart keep-app");
+        assertEquals("first\n", user.shell("keep-app", "cat /state"));
     }
 
     private void assertCanaryIsHeld() throws Exception {

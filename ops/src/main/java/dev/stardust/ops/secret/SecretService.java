@@ -130,7 +130,11 @@ public record SecretService(
         /** A deploy may have just resolved the version that this one replaces, so that one counts as used now. */
         Change<String> written(Picture picture, boolean current) {
             long nowMs = System.currentTimeMillis();
-            List<Op> ops = new ArrayList<>(List.of(Kind.SECRET_VERSIONS.put(name + "@" + id, value.usedAt(nowMs))));
+            SecretVersion latest = value.submittedAfter(
+                    picture.namesUnder(Kind.SECRET_VERSIONS, name + "@").stream()
+                            .map(picture.all(Kind.SECRET_VERSIONS)::get),
+                    nowMs);
+            List<Op> ops = new ArrayList<>(List.of(Kind.SECRET_VERSIONS.put(name + "@" + id, latest)));
             if (current) {
                 picture.find(Kind.SECRETS, name)
                         .filter(old -> !old.equals(id))

@@ -52,10 +52,13 @@ public record FileSlot(GuestAgent agent, int slot) {
         } while (part.length == PART_BYTES);
     }
 
-    public CompletionStage<Void> mount(SecretUse.GuestFile file) {
+    /** Mounts the slot. A file in a volume ignores content that was submitted before the content that it last applied. */
+    public CompletionStage<Void> mount(SecretUse.GuestFile file, long submittedMs) {
         AgentFields fields = fields().add(AgentFields.PATH, file.path());
         if (file.keptIn() != null) {
-            fields.add(AgentFields.FOLDER, file.keptIn()).add(AgentFields.CODE, file.readOnly() == null ? 0 : 1);
+            fields.add(AgentFields.FOLDER, file.keptIn())
+                    .add(AgentFields.CODE, file.readOnly() == null ? 0 : 1)
+                    .add(AgentFields.MODIFIED, submittedMs);
         }
         return agent.ask(MOUNT_FILE, fields).thenAccept(response -> {});
     }

@@ -116,14 +116,15 @@ record GuestSecrets(SecretStore store, Executor threads) {
                         : CompletableFuture.supplyAsync(
                                         () -> read(use, (stored, value) -> send(slot, use.file(), stored, value)),
                                         threads)
-                                .thenCompose(sent -> slot.mount(use.file())));
+                                .thenCompose(rank -> slot.mount(use.file(), rank)));
     }
 
-    private static Void send(FileSlot slot, SecretUse.GuestFile file, SecretVersion stored, InputStream value)
+    /** Returns the rank of the version that was sent. */
+    private static long send(FileSlot slot, SecretUse.GuestFile file, SecretVersion stored, InputStream value)
             throws IOException {
         if (!stored.directory()) {
             slot.put(new FileSlot.Entry("", false, null, file.mode(), file.uid(), file.gid()), value);
-            return null;
+            return stored.rank();
         }
         try (TarArchiveInputStream tar =
                 new TarArchiveInputStream(new GZIPInputStream(value), StandardCharsets.UTF_8.name())) {
@@ -139,7 +140,7 @@ record GuestSecrets(SecretStore store, Executor threads) {
                         entry.isDirectory() ? InputStream.nullInputStream() : tar);
             }
         }
-        return null;
+        return stored.rank();
     }
 
     private <T> T read(SecretUse use, Reader<T> reader) {
@@ -147,7 +148,7 @@ record GuestSecrets(SecretStore store, Executor threads) {
             if (store == null) {
                 throw new IOException("this host belongs to no cluster");
             }
-            SecretVersion stored = store.find(use.key());
+            SecretVersion stored = use.isKeptInVolume() ? store.findLatest(use.key()) : store.find(use.key());
             try (InputStream value = store.open(use.key(), stored)) {
                 return reader.read(stored, value);
             }

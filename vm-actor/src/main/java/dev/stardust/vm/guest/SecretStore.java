@@ -50,6 +50,7 @@ public record SecretStore(Catalog catalog, KeyWrapper keys, ChunkTier chunks) {
         return new SecretVersion(
                 now.truncatedTo(ChronoUnit.SECONDS).toString(),
                 now.toEpochMilli(),
+                null,
                 value.length,
                 directory,
                 keys.wrap(digest(value), context(key, "digest")),
@@ -95,6 +96,12 @@ public record SecretStore(Catalog catalog, KeyWrapper keys, ChunkTier chunks) {
                 .or(() -> catalog.current().toCompletableFuture().join().find(Kind.SECRET_VERSIONS, key))
                 .orElseThrow(() ->
                         new IOException("this cluster does not have its value: set the secret, and deploy again"));
+    }
+
+    /** Like {@link #find}, but with the version's latest times, unless the cluster does not respond. */
+    SecretVersion findLatest(String key) throws IOException {
+        catalog.confirmed().toCompletableFuture().join();
+        return find(key);
     }
 
     /** Returns the value, of which only one part is in memory at a time. */

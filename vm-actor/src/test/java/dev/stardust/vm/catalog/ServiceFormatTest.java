@@ -6,7 +6,9 @@ import dev.stardust.vm.spec.DeploymentSpec;
 import dev.stardust.vm.spec.FolderMount;
 import dev.stardust.vm.spec.SecretUse;
 import dev.stardust.vm.spec.VmSpec;
+import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** Holds the stored form of the values that feature levels 22 and 25 have added. */
@@ -67,6 +69,21 @@ final class ServiceFormatTest {
                 """
                 {"path":"/b","mode":420,"uid":1,"gid":2,"keptIn":"/v","readOnly":true}""",
                 new SecretUse.GuestFile("/b", 0644, 1, 2, "/v", true));
+    }
+
+    @Test
+    void theVersionOfASecretThatWasSubmittedLastHasTheHighestRank() {
+        SecretVersion old = new SecretVersion("t", 1, null, 2, false, "d", "v", List.of());
+        SecretVersion ahead = old.submittedAfter(Stream.of(old), 9);
+
+        assertGolden(
+                """
+                {"created":"t","usedMs":1,"sizeBytes":2,"directory":false,"digest":"d","data":"v","chunks":[]}""",
+                old);
+        assertGolden(
+                """
+                {"created":"t","usedMs":7,"submittedMs":10,"sizeBytes":2,"directory":false,"digest":"d","data":"v","chunks":[]}""",
+                old.submittedAfter(Stream.of(old, ahead), 5).usedAt(7));
     }
 
     @Test

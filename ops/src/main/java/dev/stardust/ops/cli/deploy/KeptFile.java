@@ -27,6 +27,15 @@ record KeptFile(ApiClient client, String vm, String directory) {
         }
     }
 
+    /** Whether the source has an edit that the VM has not applied. False if the VM does not respond. */
+    boolean lacksEditOf(Path source) {
+        try {
+            return !Arrays.equals(Files.readAllBytes(source), read("applied"));
+        } catch (IOException | CliException e) {
+            return false;
+        }
+    }
+
     private boolean conflictsWith(Path source) {
         try {
             byte[] wanted = Files.readAllBytes(source);
