@@ -223,6 +223,10 @@ public final class Translation {
         return values.values();
     }
 
+    public Set<FileCopy> copies() {
+        return copies;
+    }
+
     public List<ServiceImage> images() {
         return images;
     }

@@ -7,9 +7,9 @@ import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.access.TokenCommand;
 import dev.stardust.ops.cli.image.ImageLoadCommand;
 import dev.stardust.ops.cli.image.ImagePull;
+import dev.stardust.ops.cli.support.DeployedCopies;
 import dev.stardust.ops.cli.support.NodeSupport;
 import dev.stardust.ops.cli.support.Printable;
-import dev.stardust.ops.cli.support.SecretUpload;
 import dev.stardust.ops.cli.vm.HostDirectoryPlacement;
 import dev.stardust.ops.compose.Preparation;
 import dev.stardust.ops.compose.ServiceImage;
@@ -97,7 +97,7 @@ final class ComposeSetup implements Preparation.Cluster, Preparation.Workstation
 
     @Override
     public Secrets.Stored stage(StoredValue value, boolean store) throws IOException {
-        return SecretUpload.stage(client, value.name(), value.read(), value.directory(), store);
+        return DeployedCopies.ofUser().stage(client, compose, value, store);
     }
 
     @Override

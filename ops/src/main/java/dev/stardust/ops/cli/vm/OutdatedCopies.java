@@ -4,16 +4,12 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliContext;
 import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.cli.support.DeployedCopies;
+import dev.stardust.ops.cli.support.DeployedCopies.State;
 import dev.stardust.ops.cli.support.Printable;
-import dev.stardust.ops.cli.support.SecretUpload;
 import dev.stardust.ops.compose.FileCopy;
-import dev.stardust.ops.copy.DirectoryValue;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Vms;
-import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.InvalidPathException;
-import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -24,12 +20,6 @@ import java.util.Optional;
  * because it must also work on a host that lacks the project. Internal: not part of the supported API.
  */
 public final class OutdatedCopies {
-    private enum State {
-        CURRENT,
-        OUTDATED,
-        UNKNOWN
-    }
-
     private final ApiClient client;
     private final Map<String, List<FileCopy>> byDeployment = new HashMap<>();
 
@@ -40,7 +30,7 @@ public final class OutdatedCopies {
         this.client = client;
     }
 
-    /** Prints a warning for each copy of the VM that is outdated, or that this machine cannot compare with its source. */
+    /** Prints a warning for each copy of the VM that is outdated, or that this user has not deployed from this machine. */
     public void report(String vm) {
         JsonNode details = client.tree(Vms.GET, null, "", vm);
         if (details.hasNonNull("deployment")) {
@@ -62,9 +52,9 @@ public final class OutdatedCopies {
         if (copy.isEmpty() && !FileCopy.isOfBind(secret)) {
             return;
         }
-        State state =
-                states.computeIfAbsent(List.of(reference, path), key -> copy.map(known -> stateOf(known, reference))
-                        .orElse(State.UNKNOWN));
+        State state = states.computeIfAbsent(List.of(reference, path), key -> copy.map(
+                        known -> DeployedCopies.ofUser().stateOf(known, reference))
+                .orElse(State.UNKNOWN));
         if (state != State.CURRENT) {
             CliContext.current()
                     .err()
@@ -87,28 +77,6 @@ public final class OutdatedCopies {
             return file == null ? List.of() : FileCopy.rememberedIn(file);
         } catch (CliException e) {
             return List.of();
-        }
-    }
-
-    /** Only the cluster can compare a value with a version, which reveals nothing about the value. */
-    private State stateOf(FileCopy copy, String reference) {
-        try {
-            Path source = Path.of(copy.source());
-            if (copy.wasMissing()) {
-                return Files.exists(source)
-                        ? State.OUTDATED
-                        : Files.exists(source.resolveSibling("")) ? State.CURRENT : State.UNKNOWN;
-            }
-            if (!DirectoryValue.fits(source)) {
-                return State.OUTDATED;
-            }
-            boolean directory = Files.isDirectory(source);
-            byte[] value = directory ? DirectoryValue.pack(source) : Files.readAllBytes(source);
-            String version = SecretUpload.stage(client, copy.secret(), value, directory, false)
-                    .version();
-            return reference.equals(copy.secret() + "@" + version) ? State.CURRENT : State.OUTDATED;
-        } catch (IOException | InvalidPathException | CliException e) {
-            return State.UNKNOWN;
         }
     }
 }
