@@ -6,6 +6,7 @@ import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.spec.FileServers;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.function.Supplier;
 import java.util.regex.Pattern;
@@ -47,13 +48,10 @@ public final class DeployedState {
      * @param others the names of the project's other volumes
      */
     boolean isSplit(String deployment, String name, Set<String> others) {
-        if (volumes == null) {
-            volumes = List.of(volumeSource.get());
-        }
-        if (volumes.stream().anyMatch(volume -> volume.vms().contains(FileServers.nameFor(name)))) {
+        if (volumes().stream().anyMatch(volume -> volume.vms().contains(FileServers.nameFor(name)))) {
             return false;
         }
-        return volumes.stream()
+        return volumes().stream()
                 .filter(volume -> !others.contains(volume.name()))
                 .filter(volume ->
                         volume.deployment() == null || volume.deployment().equals(deployment))
@@ -64,6 +62,23 @@ public final class DeployedState {
                                 .anyMatch(vm -> vm.matches()
                                         && vm.group().startsWith(deployment + "-")
                                         && isOfReplica(volume, name, vm.group(1))));
+    }
+
+    /** Whether a bound directory's data is in {@code NAME-1}, the volume that version 0.4 gave a single replica. */
+    boolean isInFirstReplica(String name) {
+        Optional<Volume> plain =
+                volumes().stream().filter(volume -> volume.name().equals(name)).findFirst();
+        return volumes().stream()
+                .filter(volume -> volume.name().equals(name + "-1"))
+                .anyMatch(first -> plain.isEmpty()
+                        || (plain.get().vms().isEmpty() && !first.vms().isEmpty()));
+    }
+
+    private List<Volume> volumes() {
+        if (volumes == null) {
+            volumes = List.of(volumeSource.get());
+        }
+        return volumes;
     }
 
     private static boolean isOfReplica(Volume volume, String name, String suffix) {

@@ -122,7 +122,7 @@ final class ServiceBinds {
     /** @param root the path that is or holds the source, and that may become a volume */
     private void addWritten(Bind bind, Path root) throws IOException {
         boolean isFile = Files.isRegularFile(root);
-        String name = isFile ? translation.volumeNames.ofFile(root) : translation.volumeNames.ofDirectory(root);
+        String name = isFile ? translation.volumeNames.ofFile(root) : volumeOf(root);
         if (uses.canBecomeVolume(root)) {
             translation.boundVolumes.put(
                     translation.volumeNames.inCluster(name),
@@ -156,6 +156,16 @@ final class ServiceBinds {
                             .put("keptIn", path)
                             .put("readOnly", bind.readOnly ? true : null));
         }
+    }
+
+    /** The name of a first replica's volume is also that of a subdirectory {@code 1}. */
+    private String volumeOf(Path directory) {
+        String name = translation.volumeNames.ofDirectory(directory);
+        return uses.becomesVolume(directory)
+                        && Files.notExists(directory.resolve("1"))
+                        && translation.deployed.isInFirstReplica(translation.volumeNames.inCluster(name))
+                ? name + "-1"
+                : name;
     }
 
     private void addHostPath(Bind bind) {

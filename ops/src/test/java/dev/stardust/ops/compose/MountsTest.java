@@ -197,6 +197,22 @@ final class MountsTest {
                         .collect(Collectors.toSet()));
     }
 
+    @Test
+    void aBoundDirectoryStaysInTheVolumeOfItsFormerSingleReplica() {
+        binds = new Binds(true, Set.of());
+        exists("p-bind.d", null);
+        exists("p-bind.d-1", null, "p-a-1");
+        assertEquals("a bind.d-1", mounts(translate("scale: 1, volumes: ['./d:/x']", "")));
+        Translation scaled = translate("scale: 2, volumes: ['./d:/x']", "");
+        assertEquals("a bind.d-1 shared", mounts(scaled));
+        assertEquals(Map.of(), scaled.abandonedVolumes(Set.of("p-bind.d", "p-bind.d-1")));
+
+        existing.clear();
+        exists("p-bind.d", null, "p-a");
+        exists("p-bind.d-1", null, "p-a-1");
+        assertEquals("a bind.d", mounts(translate("volumes: ['./d:/x']", "")));
+    }
+
     private String ofReplicas() {
         return mounts(translate("scale: 2, volumes: ['v:/x', /y]", ""));
     }
@@ -404,6 +420,12 @@ final class MountsTest {
             ./d:/x      | ./d:/other     | false
             ./d/in:/x   | ./d/file:/x:ro | false
             ./d2:/x     | ./d:/x         | false
+            ./d-old:/x  | ./d:/x         | false
+            ./d-old/a:/x | ./d:/x:ro     | false
+            ./d/old:/x  | ./d:/x         | true
+            ./d/a-b:/x  | ./d:/x         | true
+            ./d/Old:/x  | ./d:/x         | true
+            ./d-in:/x   | ./d/in:/x      | false
             ./d/file:/x | ./d/file:/y    | false
             """)
     void aChangedBindDoesNotReturnToTheHostsData(String before, String after, boolean reverts) {

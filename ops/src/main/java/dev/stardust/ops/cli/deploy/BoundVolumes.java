@@ -4,8 +4,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.Jobs;
+import dev.stardust.ops.cli.support.DeployedCopies;
 import dev.stardust.ops.cli.support.Printable;
-import dev.stardust.ops.cli.support.SecretUpload;
 import dev.stardust.ops.cli.support.Upload;
 import dev.stardust.ops.cli.vm.LifecycleCommands;
 import dev.stardust.ops.compose.Binds;
@@ -103,6 +103,13 @@ final class BoundVolumes {
                                 + "'. To use the volume as it is, run 'stardust rm --force "
                                 + String.join(" ", binding) + "'");
             }
+            if (!mounted && existing.contains(name + "-1") && !all().containsKey(name + "-1")) {
+                throw new CliException(
+                        CliException.CONFLICT,
+                        "cannot choose a volume for " + path + ": a service with 'replicas: 1' may have written to "
+                                + name + "-1 instead of " + name
+                                + ". Remove the outdated one with 'stardust volume rm'");
+            }
             if (all().get(name).isFile()) {
                 requireApplicableEdit(plan, mounts, name);
             }
@@ -125,14 +132,27 @@ final class BoundVolumes {
     }
 
     private void requireApplicableEdit(Plan plan, Map<String, List<JsonNode>> mounts, String volume) {
-        plan.changes().stream()
-                .filter(change -> change.change().equals("restart"))
-                .map(Change::vm)
-                .forEach(vm -> mounts.get(vm).stream()
+        Path source = all().get(volume).path();
+        List<KeptFile> files = mounts.keySet().stream()
+                .flatMap(vm -> mounts.get(vm).stream()
                         .filter(mount -> mount.path("name").asText().equals(volume))
-                        .forEach(mount -> new KeptFile(
-                                        client, vm, mount.path("path").asText())
-                                .requireNoConflict(all().get(volume).path())));
+                        .map(mount ->
+                                new KeptFile(client, vm, mount.path("path").asText())))
+                .toList();
+        List<String> staying = vmsExcept(plan, "restart");
+        List<KeptFile> restarting =
+                files.stream().filter(file -> !staying.contains(file.vm())).toList();
+        restarting.forEach(file -> file.requireNoConflict(source));
+        if (restarting.isEmpty()) {
+            // A rollback gives a VM an earlier version without applying it. The same version from the host then changes
+            // no VM.
+            files.stream()
+                    .filter(file -> file.lacksEditOf(source))
+                    .findFirst()
+                    .ifPresent(file ->
+                            report("warning: this deploy does not restart " + file.vm() + ", so it lacks the edit of "
+                                    + source + ". Deploy that service, and run 'stardust restart " + file.vm() + "'"));
+        }
     }
 
     private void requireChoiceOfHost(String volume, Path path, boolean chosen) {
@@ -205,7 +225,8 @@ final class BoundVolumes {
         if (missing().stream().anyMatch(name -> all().get(name).isFile())) {
             // The stopped VMs may have written to a file since its copy was stored.
             for (StoredValue value : compose.values()) {
-                value.storedAs(SecretUpload.stage(client, value.name(), value.read(), value.directory(), true)
+                value.storedAs(DeployedCopies.ofUser()
+                        .stage(client, compose, value, true)
                         .version());
             }
         }
