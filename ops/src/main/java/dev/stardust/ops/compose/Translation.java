@@ -106,6 +106,9 @@ public final class Translation {
                 .toList();
         document = root.newMap().put("name", name).put("prefix", true).put("recreate", true);
         extend(document, root);
+        if (options.name() == null) {
+            ProjectName.storeIn(document, project.name);
+        }
         Map<String, Path> replaced = new TreeMap<>();
         boundVolumes.forEach((volume, bound) -> {
             if (bound.used()) {

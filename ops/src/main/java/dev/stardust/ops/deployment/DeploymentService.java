@@ -8,6 +8,7 @@ import dev.stardust.cluster.registry.Op;
 import dev.stardust.migration.core.Terms;
 import dev.stardust.ops.api.Caller;
 import dev.stardust.ops.api.Job;
+import dev.stardust.ops.compose.ProjectName;
 import dev.stardust.ops.image.FileServerImage;
 import dev.stardust.ops.input.SpecParser;
 import dev.stardust.ops.resource.Deployments.Change;
@@ -27,6 +28,7 @@ import dev.stardust.vm.spec.DeploymentSpec;
 import dev.stardust.vm.spec.LegacyReplicaGroups;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
@@ -90,6 +92,10 @@ public record DeploymentService(
         caller.requireCovered("deployment name", spec.name());
         return serverImage.providedFor(spec).thenCompose(picture -> {
             Revision revision = RevisionImages.completed(request.revision(), spec, picture, request.renewed());
+            Optional.ofNullable(Revision.all(picture, spec.name()).lastEntry())
+                    .map(Map.Entry::getValue)
+                    .filter(current -> current.packed() != null && revision.packed() != null)
+                    .ifPresent(current -> ProjectName.requireSame(spec.name(), current.text(), revision.text()));
             return resolver.resolved(spec, spec.name(), "", null, revision, caller)
                     .thenApply(request.adjust())
                     .thenCompose(resolved -> {

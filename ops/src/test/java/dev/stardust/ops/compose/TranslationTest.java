@@ -77,6 +77,21 @@ final class TranslationTest {
     }
 
     @Test
+    void aProjectDoesNotTakeOverOneWithASimilarName() throws IOException {
+        String services = "services: {a: {image: a}}";
+        String first = translate(services).text();
+        write("compose.yaml", "name: my-app\n" + services);
+        String second = Translation.of(GeneratedProject.options(directory, "compose.yaml"))
+                .text();
+
+        ProjectName.requireSame("my-app", first, first);
+        assertContains(
+                assertThrows(ClusterException.class, () -> ProjectName.requireSame("my-app", first, second))
+                        .getMessage(),
+                "belongs to the project my_app");
+    }
+
+    @Test
     void keepsDockersNamesAndBehaviour() throws IOException {
         Translation translation = translate(
                 """

@@ -149,7 +149,6 @@ public record Rules(
         }
         boolean stays = !vm.flag("rebalance", true);
         int priority = vm.wholeNumber("priority", 0, 0, HIGHEST_PRIORITY);
-        boolean freshDisk = vm.flag("freshDisk", false);
         OptionalInt idleTimeoutS =
                 GcPolicy.seconds(vm, "idleTimeout", 1, GcPolicy.MAX_IDLE_S, "a duration from 1s to 24h");
         Node node = vm.map("placement");
@@ -167,14 +166,14 @@ public record Rules(
                 .apart(place.flag("apart", false))
                 .gc(GcPolicy.read(vm))
                 .idleTimeoutS(idleTimeoutS.isPresent() ? idleTimeoutS.getAsInt() : null)
-                .freshDisk(freshDisk ? true : null)
+                .freshDisk(vm.flag("freshDisk", false) ? true : null)
                 .pruneReplicas(vm.flag("pruneReplicas", false) ? true : null)
                 .minCopies(vm.wholeNumber("minCopies", 2, 1, 2) == 1 ? 1 : null)
                 .recreate(vm.flag("recreate", recreates) ? true : null)
                 .schedule(JobSchedule.read(vm))
                 .fromImage((vm.has("restartFrom") && from == Origin.IMAGE) ? true : null)
                 .localDisks((vm.has("durability") && !replicatesDisks) ? true : null)
-                .keepsDisk((vm.has("freshDisk") && !freshDisk) ? true : null)
+                .keepsDisk((vm.has("freshDisk") && !vm.flag("freshDisk", false)) ? true : null)
                 .build();
         place.finish();
         return rules;
