@@ -7,6 +7,7 @@ import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.security.JoinToken;
 import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.cli.support.SocketOwners;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.setup.HostAddresses;
@@ -162,7 +163,7 @@ record JoinTokens(ClusterSession session, NodeKeys keys, KeySync sync) {
      * Obtains the credentials of a cluster with TLS through the API token, if the member is on this machine. Does nothing
      * for a cluster without TLS.
      *
-     * @param insecure whether the API token may later travel to another machine in plain text
+     * @param insecure whether the API token may travel to another machine or user in plain text
      */
     void fetchWithApiToken(String member, boolean insecure) throws IOException {
         if (isOnAnotherMachine(member)) {
@@ -175,6 +176,11 @@ record JoinTokens(ClusterSession session, NodeKeys keys, KeySync sync) {
                                 + " TLS, start this node with --insecure");
             }
             return;
+        }
+        if (!insecure) {
+            SocketOwners.whyUnsafeToJoin(member).ifPresent(why -> {
+                throw new ClusterException(ErrorCode.REFUSED, why);
+            });
         }
         JoinClient sponsor = JoinClient.at(keys.client(member));
         Nodes.Cluster cluster = sponsor.cluster();

@@ -7,6 +7,7 @@ import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.image.ImageBuildCommand;
 import dev.stardust.ops.cli.image.KernelImport;
 import dev.stardust.ops.cli.support.NodeOptions;
+import dev.stardust.ops.cli.support.SocketOwners;
 import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Images;
@@ -176,12 +177,18 @@ public final class UpCommand implements Callable<Integer> {
     }
 
     private void requireSafeToken(JoinTarget target, NodeConfig wanted) throws IOException {
-        if (!target.hasJoinToken() && !HostAddresses.isOwn(target.host()) && !wanted.isInsecure()) {
+        if (target.hasJoinToken() || wanted.isInsecure()) {
+            return;
+        }
+        if (!HostAddresses.isOwn(target.host())) {
             throw new CliException(
                     CliException.USAGE,
                     "the token is not a join token: run 'stardust up' on " + join
                             + " to print one. To join a cluster without TLS with its API token, add --insecure");
         }
+        SocketOwners.whyUnsafeToJoin(target.address()).ifPresent(why -> {
+            throw new CliException(CliException.REFUSED, why);
+        });
     }
 
     /** The nodes of a cluster share one API token, which a node reads only when it starts. */

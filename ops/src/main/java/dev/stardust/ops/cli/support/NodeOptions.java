@@ -228,14 +228,9 @@ public final class NodeOptions {
         return proxies.isProxied(URI.create(HTTPS + address)) || proxies.isProxied(URI.create(HTTP + address));
     }
 
-    /** While a node is stopped, any user can listen on its port, and would then receive the token. */
     private static boolean hasForeignListener(int port, Path authority) throws IOException {
-        for (long user : SocketOwners.ofListeners(port)) {
-            if (user != 0 && user != Integer.toUnsignedLong((Integer) Files.getAttribute(authority, "unix:uid"))) {
-                return true;
-            }
-        }
-        return false;
+        return SocketOwners.areKnown()
+                && SocketOwners.hasForeignListener(port, (Integer) Files.getAttribute(authority, "unix:uid"));
     }
 
     private static boolean isHere(String host) throws IOException {

@@ -1,11 +1,13 @@
 package dev.stardust.ops.cli.support;
 
+import dev.stardust.chunk.file.ProcessUser;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 
 /**
@@ -28,9 +30,23 @@ public final class SocketOwners {
         return Files.isReadable(TABLES.get(0));
     }
 
-    /** Returns the ids of the users who listen on a port, on any address. */
-    public static Set<Long> ofListeners(int port) throws IOException {
-        return find(port, 0);
+    /**
+     * Returns whether a user other than root and {@code user} listens on a port, on any address. While a node is stopped,
+     * any user can listen on its port, and would then receive the token.
+     */
+    static boolean hasForeignListener(int port, int user) throws IOException {
+        return find(port, 0).stream().anyMatch(owner -> owner != 0 && owner != Integer.toUnsignedLong(user));
+    }
+
+    /** Returns why this process must not send the API token in plain text to join a member on this machine. */
+    public static Optional<String> whyUnsafeToJoin(String member) throws IOException {
+        String port = member.substring(member.lastIndexOf(':') + 1);
+        return areKnown() && port.matches("[0-9]{1,5}") && hasForeignListener(Integer.parseInt(port), ProcessUser.id())
+                ? Optional.of("cannot join " + member + " with the API token: port " + port
+                        + " belongs to another user of this machine, who would receive the token. Run 'stardust cluster"
+                        + " token' on a member, and pass its output with --token. For a cluster without TLS, start this"
+                        + " node with --insecure")
+                : Optional.empty();
     }
 
     /** Returns the ids of the users with a connection from {@code port} to {@code remotePort}, which is 0 for a listener. */
