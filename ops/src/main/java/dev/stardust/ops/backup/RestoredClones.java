@@ -12,10 +12,11 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeMap;
 
 /** The clones and restored copies in a backup. Has no side effects. */
-record RestoredClones(BackupState backup) {
+public record RestoredClones(BackupState backup) {
     /** For a clone of 0.4 whose history does not show its time to live. */
     private static final Duration USUAL_TTL = Duration.ofDays(1);
 
@@ -74,6 +75,21 @@ record RestoredClones(BackupState backup) {
                         .map(entry -> Kind.CLONES.put(clone, entry.expiringIn(ttlS)))
                         .toList(),
                 null);
+    }
+
+    /** Returns the entries of a restored cluster state, in which the time to live of these clones starts now. */
+    public static Map<String, String> renewed(Map<String, String> entries, Set<String> clones) {
+        RestoredClones restored =
+                new RestoredClones(new BackupState(entries, Map.of(), Map.of(), Map.of(), null, List.of()));
+        Map<String, CloneEntry> all = restored.all();
+        Map<String, String> renewed = new TreeMap<>(entries);
+        restored.ttlS().forEach((clone, ttlS) -> {
+            if (clones.contains(clone)) {
+                renewed.put(
+                        Kind.CLONES.key(clone), Kind.CLONES.write(all.get(clone).expiringIn(ttlS)));
+            }
+        });
+        return renewed;
     }
 
     /** Returns a VM of the cluster that is on a network of one of these deployments. */

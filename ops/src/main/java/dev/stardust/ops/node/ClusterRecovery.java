@@ -267,7 +267,7 @@ final class ClusterRecovery implements AutoCloseable {
 
     /** Merges a backup with the newest state. A state that is damaged or older than the backup proves no removals. */
     private StateEntries restored(StateEntries old, StateEntries newest, boolean isLater, Set<String> living) {
-        StateEntries all = old.withoutTokens().withVmsOf(newest);
+        StateEntries all = old.withoutTokens().withVmsOf(newest).withRenewedClonesOf(old);
         return isLater
                 ? all.withoutRulesOfRemoved(newest).withUpkeepOf(newest).withNamesFor(living, newest, settings.name())
                 : all.withNamesFor(living, old, settings.name());

@@ -8,6 +8,7 @@ import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;
 import dev.stardust.cluster.security.keys.KeyEntries;
+import dev.stardust.ops.backup.RestoredClones;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.vm.actor.Inventory;
@@ -165,6 +166,12 @@ record StateEntries(Map<String, String> values, long revision) {
                                 Kind.SIGN_OUTS,
                                 Kind.ROUTERS))
                 .with(later.without(key -> !failovers.contains(key)), List.of(Kind.GUARDS));
+    }
+
+    /** Starts the time to live of a backup's clones again. An expired clone would be removed with its volumes at once. */
+    StateEntries withRenewedClonesOf(StateEntries backup) {
+        return new StateEntries(
+                RestoredClones.renewed(values, backup.picture().all(Kind.CLONES).keySet()), revision);
     }
 
     /** The tokens of a backup may have been revoked since. */

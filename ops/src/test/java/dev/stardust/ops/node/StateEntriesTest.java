@@ -13,6 +13,7 @@ import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;
 import dev.stardust.ops.resource.Clusters;
+import dev.stardust.vm.catalog.CloneEntry;
 import dev.stardust.vm.catalog.GuardEntry;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
@@ -31,6 +32,7 @@ import dev.stardust.vm.spec.VolumeMount;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -297,5 +299,26 @@ class StateEntriesTest {
     private static RegistryState after(RegistryState state, List<Op> ops) {
         return state.apply(1, state.index() + 1, new Txn("txn-" + state.index(), List.of(), ops))
                 .state();
+    }
+
+    @Test
+    void theTimeToLiveOfARestoredCloneStartsAgain() {
+        Instant now = Instant.now();
+        String expired = Kind.CLONES.write(
+                new CloneEntry("s@1", now.minusSeconds(60).toString(), 3600L, null, Set.of("data"), Set.of()));
+        String lasting = Kind.CLONES.write(new CloneEntry("s@1", null, null, null, Set.of(), Set.of()));
+        StateEntries backup =
+                new StateEntries(Map.of("clones/gone", expired, "clones/live", expired, "clones/lasting", lasting), 7);
+        StateEntries newest = new StateEntries(Map.of("clones/live", expired, "clones/newer", expired), 9);
+
+        StateEntries restored = backup.withVmsOf(newest).withRenewedClonesOf(backup);
+
+        for (String name : List.of("gone", "live")) {
+            CloneEntry clone = restored.picture().all(Kind.CLONES).get(name);
+            assertTrue(Instant.parse(clone.expires()).isAfter(now.plusSeconds(3598)), clone.expires());
+            assertEquals(Set.of("data"), clone.volumes());
+        }
+        assertEquals(lasting, restored.values().get("clones/lasting"));
+        assertEquals(expired, restored.values().get("clones/newer"));
     }
 }
