@@ -4,6 +4,7 @@ import dev.stardust.vm.catalog.BaseEntry;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SaveRestrictions;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.VmEntry;
 import java.time.Instant;
@@ -53,11 +54,8 @@ final class SecretMemory {
                 .toList();
     }
 
-    /** Programs copy the content of persistent memory, which is stored only encrypted, to ordinary RAM. */
     private static boolean mayHoldSecrets(ResolvedSpec vm) {
-        return (vm.memory() != null || vm.state() != null)
-                && ((vm.workload() != null && vm.workload().hasSecrets())
-                        || vm.extras().persistentMemory() != null);
+        return (vm.memory() != null || vm.state() != null) && SaveRestrictions.hasSecretsInRam(vm);
     }
 
     /** A base cannot exist without memory. Bases and snapshots share their names, so a snapshot can take its place. */

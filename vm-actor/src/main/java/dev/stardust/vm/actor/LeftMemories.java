@@ -12,6 +12,7 @@ import dev.stardust.cluster.registry.Registry;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SaveRestrictions;
 import dev.stardust.vm.catalog.SavedState;
 import dev.stardust.vm.disk.BaseExport;
 import dev.stardust.vm.driver.Capability;
@@ -111,22 +112,12 @@ public final class LeftMemories implements AutoCloseable {
 
     /** Returns a key that is equal for VMs that boot the same system. */
     private static String group(ResolvedSpec vm) {
-        if (vm.strict() || vm.extras().mounts() || hasSecrets(vm)) {
+        if (vm.strict() || vm.extras().mounts() || SaveRestrictions.hasSecretsInRam(vm)) {
             return ALONE;
         }
         String system = vm.boot().kernel() + "/"
                 + (vm.disks().isEmpty() ? "" : vm.disks().get(0).origin());
         return Blake3.hash(system.getBytes(StandardCharsets.UTF_8)).hex();
-    }
-
-    /**
-     * The memory of a VM with secrets is never cached on disk. Neither are its page hashes, from which a password could
-     * be guessed.
-     */
-    private static boolean hasSecrets(ResolvedSpec vm) {
-        // The RAM of a VM with persistent memory may hold copies of its regions.
-        return vm.extras().persistentMemory() != null
-                || (vm.workload() != null && vm.workload().hasSecrets());
     }
 
     /** Returns the prefix of the VM's file name. It differs from that of any earlier or later VM with the same name. */
@@ -174,9 +165,12 @@ public final class LeftMemories implements AutoCloseable {
                 .toArray(CompletableFuture[]::new));
     }
 
+    /** The memory of a VM with secrets is never cached on disk. Neither are its page hashes, from which a password could be guessed. */
     private CompletionStage<?> ifCacheable(ResolvedSpec vm, Supplier<CompletionStage<?>> copy) {
         return host.blocking()
-                .get(() -> Keyring.of(folder).isEmpty() && !hasSecrets(vm) && (long) vm.memoryMib() << 20 <= capacity())
+                .get(() -> Keyring.of(folder).isEmpty()
+                        && !SaveRestrictions.hasSecretsInRam(vm)
+                        && (long) vm.memoryMib() << 20 <= capacity())
                 .thenCompose(fits -> fits ? copy.get().thenAccept(done -> {}) : CompletableFuture.completedStage(null))
                 .exceptionally(failure -> {
                     logNotCached(vm, failure);

@@ -84,6 +84,12 @@ public final class SaveRestrictions {
                         + ": it was booted through a BIOS. Boot its CD without 'boot: bios' (--iso-boot=fast) instead");
     }
 
+    /** Whether a VM's RAM may hold secrets. Programs copy persistent memory, which is stored only encrypted, to ordinary RAM. */
+    public static boolean hasSecretsInRam(ResolvedSpec vm) {
+        return vm.extras().persistentMemory() != null
+                || (vm.workload() != null && vm.workload().hasSecrets());
+    }
+
     /** Refuses a VM that mounts a host directory. */
     public static void requireNoFolders(ResolvedSpec vm) {
         refuse(directoryObstacle(vm));

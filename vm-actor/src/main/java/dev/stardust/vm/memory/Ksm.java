@@ -1,6 +1,7 @@
 package dev.stardust.vm.memory;
 
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.SaveRestrictions;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -18,8 +19,7 @@ public final class Ksm {
      */
     public static boolean suits(ResolvedSpec vm) {
         return !vm.strict()
-                && vm.extras().persistentMemory() == null
-                && (vm.workload() == null || !vm.workload().hasSecrets())
+                && !SaveRestrictions.hasSecretsInRam(vm)
                 && vm.extras().folders().isEmpty()
                 && Files.exists(RUN);
     }
