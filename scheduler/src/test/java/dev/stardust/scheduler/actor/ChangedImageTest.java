@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -96,6 +97,41 @@ final class ChangedImageTest {
                 true, step(wanted.running(REPLACING), wanted, null).change().savesDisk());
         assertNull(
                 step(disposable.running(REPLACING), disposable, null).change().savesDisk());
+    }
+
+    @Test
+    void aSavedDiskBecomesDisposableOnlyWhenItsHostHasReplacedIt() {
+        VmEntry wanted = vm("2").under(Rules.builder().recreate(true).build());
+        VmEntry saved = wanted.running(REPLACING.saving(true)).withSavedDisks();
+        assertFalse(saved.awaitsDiskSnapshot());
+
+        VmChange repeated = step(saved, wanted, null).change();
+        assertTrue(repeated.freshDisk());
+        assertEquals(true, repeated.savesDisk());
+        assertNull(step(saved.confirmed(), vm("3").under(wanted.rules()), null)
+                .change()
+                .savesDisk());
+    }
+
+    @Test
+    void addingRestartFromImageEndsTheDefaultReplicationOnlyWithNewDisks() {
+        Rules restarts =
+                Rules.builder().restart(Rules.Restart.ALWAYS).freshDisk(true).build();
+        Rules fromImage = restarts.toBuilder().fromImage(true).build();
+        VmEntry before = vm("1").under(restarts)
+                .with(vm("1").spec()
+                        .withExtras(Extras.NONE.toBuilder().durability("auto").build()));
+
+        assertTrue(step(before, vm("1").under(fromImage), null)
+                .entry()
+                .spec()
+                .extras()
+                .replicatesDisks());
+        assertFalse(step(before, vm("2").under(fromImage), null)
+                .entry()
+                .spec()
+                .extras()
+                .replicatesDisks());
     }
 
     @Test

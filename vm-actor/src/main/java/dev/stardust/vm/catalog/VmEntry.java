@@ -216,17 +216,19 @@ public record VmEntry(
 
     /** Whether a deploy is about to replace disks that must become a snapshot first. */
     public boolean awaitsDiskSnapshot() {
-        return awaitsHost() && revision.savesDisks() != null;
+        return awaitsHost() && Boolean.TRUE.equals(revision.savesDisks());
     }
 
     /** Returns this entry once the disks that a deploy replaces have become a snapshot. */
     public VmEntry withSavedDisks() {
-        return awaitsDiskSnapshot() ? running(revision.saving(false)) : this;
+        return awaitsDiskSnapshot() ? running(revision.saved()) : this;
     }
 
     /** Whether a deploy may replace the VM's disks without keeping them. */
     public boolean hasDisposableDisks() {
-        return !awaitsDiskSnapshot() && (ruled().recreate() != null || !spec.hasWritableDisk());
+        // Until its host confirms the replacement, the VM may write to the disks that a snapshot has saved.
+        boolean mayHaveKeptDisks = awaitsHost() && revision.savesDisks() != null;
+        return !mayHaveKeptDisks && (ruled().recreate() != null || !spec.hasWritableDisk());
     }
 
     /** Returns this entry for a VM that keeps the disks of {@code before}, which do not become disposable. */

@@ -12,7 +12,8 @@ import java.util.List;
  * @param resetsDisks true if the pending change discards what the VM wrote to its disks, else null
  * @param grownDisks the disks that the VM boots from next, if it was restored from a snapshot whose disks are too small; else null
  * @param heldMib the memory that stays reserved until the host confirms a live change, or null
- * @param savesDisks true if the disks must become a snapshot before the host gets the pending change, else null
+ * @param savesDisks true if the disks must become a snapshot before the host gets the pending change; false once they
+ *     have; null if the change needs no snapshot
  */
 public record VmRevision(
         int number,
@@ -60,5 +61,10 @@ public record VmRevision(
     /** Returns this state with another {@link #savesDisks}. */
     public VmRevision saving(boolean saves) {
         return new VmRevision(number, previous, pending, resetsDisks, grownDisks, heldMib, saves ? true : null);
+    }
+
+    /** Returns this state once the disks have become a snapshot. */
+    VmRevision saved() {
+        return new VmRevision(number, previous, pending, resetsDisks, grownDisks, heldMib, false);
     }
 }
