@@ -63,6 +63,9 @@ final class JavaCompatibility {
     private static final Pattern NOW_ABSTRACT =
             Pattern.compile("([\\w.$]+)(:CLASS_NOW_ABSTRACT|\\.\\w+\\([^)]*\\):METHOD_NOW_ABSTRACT)");
 
+    private static final Pattern LOST_CONSTRUCTOR =
+            Pattern.compile("(dev\\.stardust\\.ops\\.resource\\.[\\w$]+)[\\w.$]*\\([^)]*\\):CONSTRUCTOR_REMOVED");
+
     private final Version current;
     private final Path folder;
 
@@ -124,7 +127,7 @@ final class JavaCompatibility {
     }
 
     /**
-     * Returns whether japicmp has failed only because of changes that no program can notice.
+     * Returns whether japicmp has failed only because of changes that no program can notice, or that the manual allows.
      *
      * @param older loads the older version's classes
      */
@@ -133,12 +136,21 @@ final class JavaCompatibility {
         if (!summary.find()) {
             return false;
         }
-        for (String change : summary.group(1).split(",", -1)) {
-            if (!isLossOfHiddenSupertype(change, older) && !isAbstractWithoutConstructor(change, older)) {
+        // Commas separate the changes, and also the parameters within a change.
+        for (String change : summary.group(1).split(",(?![^(]*\\))", -1)) {
+            if (!isLossOfHiddenSupertype(change, older)
+                    && !isAbstractWithoutConstructor(change, older)
+                    && !isLossOfRecordConstructor(change, older)) {
                 return false;
             }
         }
         return true;
+    }
+
+    /** The records of requests and responses may gain components. */
+    private static boolean isLossOfRecordConstructor(String change, ClassLoader older) throws ClassNotFoundException {
+        Matcher lost = LOST_CONSTRUCTOR.matcher(change);
+        return lost.matches() && Class.forName(lost.group(1), false, older).isRecord();
     }
 
     /** japicmp reports the members and public supertypes that were inherited through the lost type separately. */

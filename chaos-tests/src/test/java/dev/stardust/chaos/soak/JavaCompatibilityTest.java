@@ -13,7 +13,7 @@ class JavaCompatibilityTest {
     private static boolean harmless(String... changes) throws ClassNotFoundException {
         return JavaCompatibility.reportsOnlyHarmlessChanges(
                 "report\nE: There is at least one incompatibility: " + String.join(",", changes) + "\nSee '--help'",
-                ClassLoader.getPlatformClassLoader());
+                JavaCompatibilityTest.class.getClassLoader());
     }
 
     @Test
@@ -27,6 +27,16 @@ class JavaCompatibilityTest {
         assertFalse(harmless("java.lang.String:CLASS_NOW_ABSTRACT"));
         assertFalse(harmless("java.util.AbstractList.clear():METHOD_NOW_ABSTRACT"));
         assertFalse(harmless("java.util.List.spliterator():METHOD_NOW_ABSTRACT"));
+    }
+
+    @Test
+    void aRecordOfTheApiMayLoseAConstructorButNoAccessor() throws Exception {
+        String host = "dev.stardust.ops.resource.Nodes$Host";
+        String constructor = host + ".Nodes$Host(java.lang.String,int):CONSTRUCTOR_REMOVED";
+        assertTrue(harmless(constructor, HIDDEN_SUPERCLASS, constructor));
+        assertFalse(harmless(constructor, host + ".name():METHOD_REMOVED"));
+        assertFalse(harmless("dev.stardust.ops.resource.Nodes.Nodes():CONSTRUCTOR_REMOVED"));
+        assertFalse(harmless("dev.stardust.vm.catalog.Placement.Placement(int,int):CONSTRUCTOR_REMOVED"));
     }
 
     @Test
