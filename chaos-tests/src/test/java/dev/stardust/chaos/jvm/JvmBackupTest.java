@@ -81,7 +81,10 @@ class JvmBackupTest extends OnThreeHosts {
         await("a complete backup clears the alert", () -> user.metric("backup_incomplete") == 0);
         user.out(backUp);
         user.out("cluster backups schedule --off");
-        user.out(backUp + " --exclude-bind " + data + " --exclude-bind " + logs);
+        String warnings = user.type(backUp + " --exclude-bind " + data + " --exclude-bind " + logs)
+                .ok()
+                .err();
+        assertTrue(warnings.contains("VM db mounts a host directory, so a restore does not start it"), warnings);
         assertEquals(0, user.metric("backup_incomplete"));
     }
 
@@ -129,6 +132,24 @@ class JvmBackupTest extends OnThreeHosts {
                 assertEquals("flushed\n", there.shell(vm, "cat /row"), vm);
             }
         }
+    }
+
+    @Test
+    void theRestoreOfAVolumeWarnsIfItsGuestDidNotFlush() throws Exception {
+        String url = newUrl();
+        user.with(
+                        "deploy",
+                        "{name: shop, vms: [{name: db, " + VM + "volumes: [{name: rows, path: /data, size: 16MiB}]}]}")
+                .ok();
+        shell("db", "echo cached >/data/row");
+        user.out("pause db");
+        user.out("cluster backup --to " + url);
+        user.out("unpause db");
+
+        String warnings = user.type("cluster restore --yes --volume rows --as old --from " + url)
+                .ok()
+                .err();
+        assertTrue(warnings.contains("VM db is paused and did not flush"), warnings);
     }
 
     private static Picture state(JvmCluster of) {

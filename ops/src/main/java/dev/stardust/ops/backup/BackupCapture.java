@@ -29,6 +29,7 @@ import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.spec.Keeping;
+import dev.stardust.vm.spec.SharedMount;
 import dev.stardust.vm.spec.VolumeMount;
 import java.time.Duration;
 import java.time.Instant;
@@ -72,6 +73,7 @@ public final class BackupCapture {
     private final Map<String, ResolvedSpec> snapshots = new TreeMap<>();
 
     private final List<String> warnings = new ArrayList<>();
+    private final Map<String, List<String>> volumeWarnings = new TreeMap<>();
     private boolean skipsObjects;
 
     /** With {@code partial}, content that cannot be read is reported instead of failing the backup. */
@@ -110,6 +112,8 @@ public final class BackupCapture {
                 attempt(Kind.VOLUMES, name, "volume " + name, () -> saveVolume(name));
             }
         }
+        volumes.replaceAll(
+                (name, saved) -> new BackupState.Volume(saved.entry(), saved.content(), volumeWarnings.get(name)));
         snapshots.values().forEach(this::addSnapshot);
         WritableBinds binds = writableBinds();
         if (!binds.isEmpty()) {
@@ -266,8 +270,18 @@ public final class BackupCapture {
         if (vm.linux() != null
                 && view.in(VmState.RUNNING, VmState.PAUSED)
                 && vm.hypervisor().driver().has(Capability.SAVE_MEMORY)) {
-            warnings.add("VM " + vm.name() + (view.in(VmState.PAUSED) ? " is paused and" : "")
-                    + " did not flush its file systems, so its latest writes may be missing");
+            String warning = "VM " + vm.name() + (view.in(VmState.PAUSED) ? " is paused and" : "")
+                    + " did not flush its file systems, so its latest writes may be missing";
+            warnings.add(warning);
+            Stream.concat(
+                            writableVolumes(vm).stream().map(VolumeMount::name),
+                            vm.extras().shares().stream()
+                                    .filter(share -> !share.readOnly())
+                                    .map(SharedMount::volume))
+                    .distinct()
+                    .forEach(volume -> volumeWarnings
+                            .computeIfAbsent(volume, name -> new ArrayList<>())
+                            .add(warning));
         }
         return saved;
     }
@@ -320,8 +334,11 @@ public final class BackupCapture {
                         .build()
                         .marked(SnapshotEntry.BACKUP, true)));
         if (!stopped.containsKey(vm.name())) {
-            warnings.add("VM " + vm.name() + " mounts a host directory, so it is restored as snapshot " + name
-                    + ", without its deployment, rules or memory checkpoints");
+            warnings.add("VM " + vm.name() + " mounts a host directory, so a restore does not start it."
+                    + " It is restored only as snapshot " + name + ", without its rules or memory checkpoints"
+                    + (picture.vms().get(vm.name()).deployment().isEmpty()
+                            ? ""
+                            : ". A deploy creates the VM with fresh disks and its restored volumes"));
         }
     }
 
@@ -345,7 +362,7 @@ public final class BackupCapture {
 
     private void addVolume(Picture now, String name, String content) {
         VolumeEntry volume = VolumeRules.find(now, name);
-        volumes.put(name, new BackupState.Volume(volume.movedTo(now.hostName(volume.host())), content));
+        volumes.put(name, new BackupState.Volume(volume.movedTo(now.hostName(volume.host())), content, null));
     }
 
     private Picture current() {

@@ -72,12 +72,12 @@ final class BackupSelection {
                 Map.of(),
                 Map.of(),
                 all.keyId(),
-                List.of());
+                restored.warnings());
     }
 
     /** With its old id, a volume could be mistaken for files that the original has left on a host. */
     private static BackupState.Volume asNew(BackupState.Volume saved) {
-        return new BackupState.Volume(saved.entry().withNewId(), saved.content());
+        return new BackupState.Volume(saved.entry().withNewId(), saved.content(), saved.warnings());
     }
 
     private static BackupState deployment(BackupState all, String name, StoredFile file) {

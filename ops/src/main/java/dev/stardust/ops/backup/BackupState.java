@@ -1,5 +1,6 @@
 package dev.stardust.ops.backup;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.chunk.s3.BucketBackup;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -61,11 +62,20 @@ public record BackupState(
             Kind.FIRST_READS,
             Kind.MEMORIES);
 
-    /** A volume, whose entry has the name of its host, and the manifest of its content at the time of the backup. */
-    record Volume(VolumeEntry entry, String content) {
+    /**
+     * A volume, whose entry has the name of its host, and the manifest of its content at the time of the backup.
+     *
+     * @param warnings those of the backup's warnings that apply to this content
+     */
+    record Volume(
+            VolumeEntry entry, String content, @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> warnings) {
+        Volume {
+            warnings = warnings == null ? List.of() : List.copyOf(warnings);
+        }
+
         /** A volume that is restored under another name no longer belongs to the original deployment. */
         Volume ownedBy(VolumeOwner owner) {
-            return new Volume(entry.withOwner(owner), content);
+            return new Volume(entry.withOwner(owner), content, warnings);
         }
     }
 

@@ -67,8 +67,8 @@ class RenamedDeploymentTest {
             vms.put(vm.name(), VmEntry.of(vm, resolved(vm).withId("1".repeat(32)), "shop", ""));
             vm.extras()
                     .volumes()
-                    .forEach(mount ->
-                            volumes.put(mount.name(), new BackupState.Volume(new VolumeEntry("h", 16, null), "ab")));
+                    .forEach(mount -> volumes.put(
+                            mount.name(), new BackupState.Volume(new VolumeEntry("h", 16, null), "ab", null)));
         }
     }
 
@@ -200,6 +200,23 @@ class RenamedDeploymentTest {
     }
 
     @Test
+    void theRestoreOfAVolumeRepeatsOnlyItsOwnWarnings() {
+        deploy(SHOP);
+        List<String> own = List.of("VM shop-db did not flush its file systems");
+        warnings.addAll(own);
+        volumes.put("shop-data", new BackupState.Volume(new VolumeEntry("h", 16, null), "ab", own));
+
+        assertEquals(own, warningsOfVolume("shop-data"));
+        assertEquals(List.of(), warningsOfVolume("shop-files"));
+    }
+
+    private List<String> warningsOfVolume(String name) {
+        BackupState stored = Json.read(Json.write(backup()), BackupState.class);
+        return BackupSelection.of(stored, new RestoreSelection(name, null, "old"), null)
+                .warnings();
+    }
+
+    @Test
     void aVmWithABindGetsItsOwnVolumeAndNotTheNamesakeOfAnotherDeployment() {
         deploy(SHOP);
         substitute("shop-web", "shop-files", "shop-files--2");
@@ -242,7 +259,7 @@ class RenamedDeploymentTest {
     }
 
     private static BackupState.Volume volumeOf(String deployment, String content) {
-        return new BackupState.Volume(new VolumeEntry("h", 16, null), content)
+        return new BackupState.Volume(new VolumeEntry("h", 16, null), content, null)
                 .ownedBy(new VolumeOwner(deployment, null));
     }
 
