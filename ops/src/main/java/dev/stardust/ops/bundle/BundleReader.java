@@ -30,6 +30,7 @@ import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
@@ -62,18 +63,15 @@ public final class BundleReader {
                                 file.signer(),
                                 known == null ? null : known.name(),
                                 vm.vm().name(),
-                                notes(vm, picture),
+                                notes(vm, picture, known != null),
                                 Bundles.Declared.of(vm));
                     }
                 }));
     }
 
-    private static List<String> notes(PackedVm vm, Picture picture) {
+    private static List<String> notes(PackedVm vm, Picture picture, boolean trusted) {
         List<String> notes = new ArrayList<>();
-        if (!canResumeMemory(vm, picture)) {
-            notes.add("the VM boots from its disks: its saved memory needs "
-                    + vm.vm().hypervisor().label() + ", which no host in this cluster has");
-        }
+        whyDisksOnly(vm, picture, trusted).ifPresent(why -> notes.add("the VM boots from its disks: " + why));
         if (vm.wants() != null) {
             notes.add("the VM originally ran with " + vm.wants().options());
         }
@@ -117,25 +115,33 @@ public final class BundleReader {
                 BundleKey.ofHex(sealed ? HexFormat.of().formatHex(keyEnvelope().openKey(key)) : key));
     }
 
-    /** Returns whether any host can resume the bundle's memory, as far as that is known before trying. */
-    private static boolean canResumeMemory(PackedVm vm, Picture picture) {
-        return !vm.hasMemory()
-                || picture.all(Kind.HOSTS).values().stream()
-                        .anyMatch(host -> host.hypervisors().contains(vm.vm().hypervisor()));
+    /** Returns why no host can resume the bundle's memory, as far as that is known before trying. */
+    static Optional<String> whyDisksOnly(PackedVm vm, Picture picture, boolean trusted) {
+        if (!vm.hasMemory()) {
+            return Optional.empty();
+        }
+        if (picture.all(Kind.HOSTS).values().stream()
+                .noneMatch(host -> host.hypervisors().contains(vm.vm().hypervisor()))) {
+            return Optional.of(
+                    "its saved memory needs " + vm.vm().hypervisor().label() + ", which no host in this cluster has");
+        }
+        // An older node cannot read the mark of an untrusted state, and a state without it counts as trusted for good.
+        return trusted || picture.allHaveLevel(HostEntry.SAFE_DEFAULTS_LEVEL)
+                ? Optional.empty()
+                : Optional.of("its saved memory needs a trusted signer until all hosts are upgraded");
     }
 
     /** A bundle that passed the trust check, and its VM adapted to this cluster. */
     record Opened(Picture picture, BundleFile file, BundleContents contents, PackedVm vm, boolean trusted) {
         SnapshotEntry snapshot(KeyWrapper keys) throws IOException {
             ResolvedSpec spec = vm.importedWith(keys);
-            boolean marks = !trusted && picture.allHaveLevel(HostEntry.SAFE_DEFAULTS_LEVEL);
             return SnapshotEntry.builder()
                     .spec(
-                            marks
-                                    ? spec.toBuilder()
+                            trusted
+                                    ? spec
+                                    : spec.toBuilder()
                                             .state(StoredState.untrusted(spec.state()))
-                                            .build()
-                                    : spec)
+                                            .build())
                     .made(vm.made())
                     .policy(vm.policy())
                     .marks(Set.of(SnapshotEntry.IMPORTED))
@@ -169,10 +175,12 @@ public final class BundleReader {
                         if (packed.hasPersistentMemory()) {
                             picture.requireLevel(HostEntry.PERSISTENT_MEMORY_LEVEL);
                         }
+                        boolean trusted = file.signerOf(signers()) != null;
                         PackedVm vm = withSecrets(
-                                canResumeMemory(packed, picture) ? packed : packed.disksAlone(), request.secrets());
+                                whyDisksOnly(packed, picture, trusted).isEmpty() ? packed : packed.disksAlone(),
+                                request.secrets());
                         StoredState.requireReadable(vm.vm().state(), picture);
-                        return use.of(new Opened(picture, file, contents, vm, file.signerOf(signers()) != null));
+                        return use.of(new Opened(picture, file, contents, vm, trusted));
                     }
                 }));
     }
