@@ -67,7 +67,7 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
     private CompletionStage<Void> removeFromHost(HostDesk hosts, String host, VmEntry entry) {
         boolean writes = entry.spec().extras().volumes().stream().anyMatch(v -> !v.readOnly())
                 || !entry.spec().extras().shares().isEmpty();
-        return hosts.look(host, vm)
+        return hosts.find(host, vm)
                 .thenCompose(view -> {
                     boolean runs = view.filter(v -> v.in(VmState.RUNNING, VmState.PAUSED, VmState.SLEEPING))
                             .isPresent();
@@ -119,7 +119,7 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
         return retry.repeatUntil(
                         view -> view.filter(v -> v.in(VmState.RUNNING, VmState.STOPPING))
                                 .isEmpty(),
-                        () -> hosts.look(host, vm))
+                        () -> hosts.find(host, vm))
                 .thenApply(last -> null);
     }
 

@@ -153,7 +153,7 @@ final class RolloutRequests {
     private CompletionStage<VmReply> resume(Step step) {
         return catalog.current().thenApply(writer::requireOwnership).thenCompose(picture -> {
             Placement place = picture.placements().getOrDefault(step.vm(), step.place());
-            return hosts.look(place.host(), step.vm())
+            return hosts.find(place.host(), step.vm())
                     .thenCompose(view -> view.map(VmView::reasonCode).equals(Optional.of(ReasonCode.YIELDED_TO_JOB))
                             ? act(step.vm(), place, HostActor.Verb.START)
                             : done(step));

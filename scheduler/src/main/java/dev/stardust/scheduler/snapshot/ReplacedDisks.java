@@ -19,7 +19,6 @@ import java.util.concurrent.CompletionStage;
 
 /** Keeps the disks that a deploy is about to replace as a snapshot. The VM stops first, so the snapshot has all its writes. */
 public record ReplacedDisks(Catalog catalog, HostDesk hosts) {
-    private static final Duration FIND_TIMEOUT = Duration.ofSeconds(15);
     private static final Duration ACT_TIMEOUT = Duration.ofMinutes(2);
 
     private static final StopCause SAVING =
@@ -31,7 +30,7 @@ public record ReplacedDisks(Catalog catalog, HostDesk hosts) {
         if (!entry.awaitsDiskSnapshot()) {
             return CompletableFuture.completedStage(VmReply.done(vm));
         }
-        return hosts.find(picture.placed(vm).host(), vm, FIND_TIMEOUT)
+        return hosts.find(picture.placed(vm).host(), vm)
                 .thenCompose(view -> view.map(found -> stopAndSave(picture, entry, found))
                         .orElse(CompletableFuture.completedStage(VmReply.done(vm))));
     }

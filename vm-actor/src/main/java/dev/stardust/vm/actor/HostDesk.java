@@ -19,6 +19,7 @@ import org.apache.pekko.actor.typed.ActorRef;
  */
 public final class HostDesk {
     private static final Duration DESCRIBE_TIMEOUT = Duration.ofSeconds(2);
+    private static final Duration FIND_TIMEOUT = Duration.ofSeconds(15);
 
     private final Hosts hosts;
 
@@ -54,8 +55,15 @@ public final class HostDesk {
         return find(host, vm, DESCRIBE_TIMEOUT).exceptionally(failure -> Optional.empty());
     }
 
-    /** Returns a host's view of a VM, or empty if the host does not have the VM. Fails if the host does not respond. */
-    public CompletionStage<Optional<VmView>> find(String host, String vm, Duration timeout) {
+    /**
+     * Returns a host's view of a VM, or empty if the host does not have the VM. Waits for a slow host, and fails if the
+     * host does not respond. Use it wherever a missing VM would let a check or a step be skipped.
+     */
+    public CompletionStage<Optional<VmView>> find(String host, String vm) {
+        return find(host, vm, FIND_TIMEOUT);
+    }
+
+    private CompletionStage<Optional<VmView>> find(String host, String vm, Duration timeout) {
         return describe(host, vm, "", timeout)
                 .thenApply(report ->
                         report.vms().stream().filter(v -> v.name().equals(vm)).findFirst());

@@ -1,0 +1,58 @@
+package dev.stardust.scheduler.actor;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.cluster.membership.HostAddress;
+import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.Boot;
+import dev.stardust.vm.spec.Cpus;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+
+final class RemoveTest {
+    @Test
+    void aRunningVmIsNotRemovedBecauseItsHostIsSlow() {
+        ResolvedSpec spec = ResolvedSpec.builder()
+                .name("v")
+                .memoryMib(64)
+                .cpus(Cpus.ONE)
+                .boot(Boot.TEST_GUEST)
+                .disks(List.of())
+                .build();
+        HostAddress address = HostAddress.ofPortBase("127.0.0.1", 7700);
+        Picture picture = Picture.EMPTY.with(List.of(
+                Kind.HOSTS.put("a", new HostEntry("a", address, 4096, 2, null, false, 2, true, HostEntry.LEVEL)),
+                Kind.ALIVE.put("a", "boot"),
+                Kind.VMS.put("v", new VmEntry(spec, "", "", "file", "command")),
+                Kind.PLACEMENTS.put("v", new Placement("a", 1))));
+        List<Object> otherRequests = new CopyOnWriteArrayList<>();
+        try (FakeHosts hosts = new FakeHosts()) {
+            HostDesk slow = new HostDesk(hosts.connect(List.of("a"), message -> {
+                if (message instanceof HostActor.Describe describe) {
+                    CompletableFuture.delayedExecutor(2500, TimeUnit.MILLISECONDS)
+                            .execute(() -> describe.replyTo()
+                                    .tell(new HostActor.HostReport("a", List.of(FakeHosts.running("v")), false)));
+                } else {
+                    otherRequests.add(message);
+                }
+            }));
+            var removal = new Remove("v", false, null).plan(picture).work().run(null, slow, null);
+            CompletionException refused = assertThrows(CompletionException.class, removal.toCompletableFuture()::join);
+            assertTrue(refused.getMessage().contains("cannot remove VM v: it is running"), refused.getMessage());
+            assertEquals(List.of(), otherRequests);
+        }
+    }
+}
