@@ -247,7 +247,6 @@ class CopiedSettingsTest {
             entry("rules.pruneReplicas", "it concerns the other VMs of the entry"),
             entry("rules.startup.entry", "the VM's name begins with it"),
             entry("spec.extras.folders.file", "the path on the host shows it"),
-            entry("spec.extras.folders.nolock", "it matters only when another VM starts"),
             entry("spec.extras.volumes.populate", "it matters only while the volume is empty"),
             entry("spec.linux", "the image decides it, and 'image inspect' shows it"),
             entry("spec.extras.volumes.sizeMib", "the volume has the current size, and 'volume ls' shows it"),

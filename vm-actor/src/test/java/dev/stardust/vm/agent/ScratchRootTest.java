@@ -47,6 +47,7 @@ class ScratchRootTest {
                         "-o",
                         build + "/boot",
                         main.toString(),
+                        "src/agent/folders.c",
                         "src/agent/resolver.c",
                         "src/agent/skeleton.c",
                         "src/agent/users.c"));

@@ -300,7 +300,7 @@ class ConfinedWorkerTest {
                 .map(entry -> entry.substring(0, entry.indexOf('=')))
                 .collect(Collectors.toSet());
         names.removeAll(Set.of("PATH", "LANG", "LC_ALL", "LC_CTYPE", "TZ", "LD_LIBRARY_PATH", "JAVA_TOOL_OPTIONS"));
-        assertEquals(Set.of("MALLOC_ARENA_MAX", "STARDUST_CONNTRACK_MAX"), names);
+        assertEquals(Set.of("MALLOC_ARENA_MAX", "STARDUST_CONNTRACK_MAX", "STARDUST_LINK_LOCAL_EXCEPTIONS"), names);
     }
 
     @Test
