@@ -35,9 +35,16 @@ record RequestFilter(
             Operation<Q, A> operation, Call<Q> call, Supplier<CompletionStage<A>> work) {
         quota.check(operation, registry.now());
         Supplier<CompletionStage<A>> audited =
-                operation.audited() ? () -> RequestAudit.run(catalog, eventLog, operation, call, work) : work;
+                operation.audited()
+                ? () -> RequestAudit.run(catalog, eventLog, operation, call, work).thenCompose(this::onceVisible)
+                : work;
         Supplier<CompletionStage<A>> held = () -> holds.run(catalog, operation.gcHold(), audited);
         return operation.needsQuorum() ? withQuorum(held) : held.get();
+    }
+
+    /** Holds a response back until this node's view has the change, so that the caller's next request sees it. */
+    private <A> CompletionStage<A> onceVisible(A response) {
+        return catalog.shown().thenApply(picture -> response);
     }
 
     private <A> CompletionStage<A> withQuorum(Supplier<CompletionStage<A>> work) {
