@@ -233,7 +233,7 @@ class BadInputTest {
     @Test
     void aNodeRefusesToStartOnAFullDisk() throws IOException, InterruptedException {
         Path full = Files.createDirectories(folder.resolve("full-disk"));
-        run(List.of("mount", "-t", "tmpfs", "-o", "size=8m", "tmpfs", full.toString()));
+        run(List.of("mount", "-t", "tmpfs", "-o", "size=8m,mode=700", "tmpfs", full.toString()));
         try {
             start(full, LocalCluster.freePortBase(1))
                     .refused(REFUSED, full.toString(), "is full", "8 MiB free", "Free some space");
@@ -247,7 +247,7 @@ class BadInputTest {
     void aFullDiskFailsTheImportAndLeavesNoImage() throws IOException, InterruptedException {
         assertEquals("root", System.getProperty("user.name"), "this test mounts a small tmpfs: run it as root");
         Path small = Files.createDirectories(folder.resolve("small-disk"));
-        run(List.of("mount", "-t", "tmpfs", "-o", "size=160m", "tmpfs", small.toString()));
+        run(List.of("mount", "-t", "tmpfs", "-o", "size=160m,mode=700", "tmpfs", small.toString()));
         try (LocalCluster full = new LocalCluster(small)) {
             Member member = full.add(1, LocalCluster.freePortBase(1));
             full.form(TIMEOUT_MS);

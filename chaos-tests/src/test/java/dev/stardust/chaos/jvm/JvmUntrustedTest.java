@@ -125,7 +125,7 @@ class JvmUntrustedTest {
 
     @Test
     void theStateOfAnUnsignedBundleReachesOnlyAConfinedWorker() throws Exception {
-        assumeTrue(Landlock.abi() > 0, "no host can confine its workers");
+        assumeTrue(Landlock.abi() > 0, "not run here: no host can confine its workers");
         user.out(OnThreeHosts.RUN + "packed " + JvmCluster.LINUX);
         user.await("/vms/packed", "ready", "true");
         user.shell("packed", "echo flushed >/flushed; sync; echo cached >/cached");

@@ -57,7 +57,7 @@ class DiskFullTest {
         small = nodes.add(2, ports);
         disk = Files.createDirectory(small.data());
         ballast = disk.resolve("ballast");
-        run("mount", "-t", "tmpfs", "-o", "size=512m", "tmpfs", disk.toString());
+        run("mount", "-t", "tmpfs", "-o", "size=512m,mode=700", "tmpfs", disk.toString());
         nodes.form(LIMIT_MS);
         cli = Cli.of(nodes, other);
     }

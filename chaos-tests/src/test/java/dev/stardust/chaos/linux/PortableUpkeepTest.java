@@ -166,8 +166,8 @@ class PortableUpkeepTest {
         operator.out("node label node-3 rebooted=yes");
         operator.with(
                         "deploy",
-                        "name: reboot\nvms:\n- {" + bound + "name: safe, durability: replicated}\n- {" + bound
-                                + "name: local}\n"
+                        "name: reboot\nvms:\n- {" + bound + "name: safe}\n- {" + bound
+                                + "name: local, durability: local}\n"
                                 + "- {name: mover, memory: 32MiB, placement: {prefer: {doomed: 'yes'}}, args: rate_mibs=0}\n"
                                 + "- {" + bound.replace("always", "never") + "name: plain}\n")
                 .ok();
@@ -175,9 +175,8 @@ class PortableUpkeepTest {
             operator.await("/vms/" + vm, "ready", "true");
             operator.shell(vm, "echo unflushed >/note");
         }
-        for (String vm : List.of("safe", "local")) {
-            operator.await("/vms/" + vm + "/explanation", "death", "no other host can take it right now");
-        }
+        operator.await("/vms/safe/explanation", "death", "no other host can take it right now");
+        operator.await("/vms/local/explanation", "death", "durability: local");
         Member host = nodes.member("node-3");
 
         assertEquals(

@@ -1,5 +1,6 @@
 package dev.stardust.ops.access;
 
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
@@ -23,8 +24,6 @@ import java.util.function.Supplier;
  * cluster state accepts it. Thread-safe.
  */
 public final class SignOuts {
-    private static final int RETRY_MS = 10_000;
-
     private final Supplier<Optional<Catalog>> catalog;
 
     /** The sign-outs on this node, by token name. */
@@ -61,7 +60,7 @@ public final class SignOuts {
                         .orElseGet(() -> CompletableFuture.completedStage(null)))
                 .whenComplete((stored, failure) -> {
                     if (failure != null && Instant.now().isBefore(expires)) {
-                        Background.shared().after("sign-out", RETRY_MS, () -> share(token, expires));
+                        Background.shared().after("sign-out", RetryPolicy.STEADY.delayMs(), () -> share(token, expires));
                     }
                 });
     }

@@ -340,7 +340,7 @@ final class MountsTest {
 
     @Test
     void aTimeZoneFileIsAReadOnlyCopy() {
-        assumeTrue(Files.exists(Path.of("/etc/localtime")), "this machine has no /etc/localtime");
+        assumeTrue(Files.exists(Path.of("/etc/localtime")), "not run here: this machine has no /etc/localtime");
 
         assertEquals("a copy, b copy", mounts("/etc/localtime:/x", "/etc/localtime:/x:ro"));
     }

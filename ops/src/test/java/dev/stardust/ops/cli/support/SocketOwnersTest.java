@@ -30,7 +30,7 @@ class SocketOwnersTest {
 
     @Test
     void theApiTokenIsNotSentToThePortOfAnotherUser() throws Exception {
-        assumeTrue(ProcessUser.isRoot(), "only root can listen as another user");
+        assumeTrue(ProcessUser.isRoot(), "not run here: only root can listen as another user");
         Process listener = new ProcessBuilder("perl", "-MIO::Socket::INET", "-e", LISTENER).start();
         try (BufferedReader output = listener.inputReader()) {
             int port = Integer.parseInt(output.readLine());
