@@ -81,7 +81,7 @@ function startVm(vm: string): Action {
 async function shutDown(vm: string): Promise<undefined> {
   const details = await get("/vms/{vm}", { vm });
   const time = details.stopTimeoutS ?? GRACE_S;
-  if (!["starting", "stopped", "ended", "failed", "lost"].includes(details.state) && time > 0) {
+  if (!["starting", "stopped", "ended", "failed", "lost"].includes(details.state ?? "") && time > 0) {
     const exists = async () => (await get("/overview", { vm: [vm] })).vms[0];
     try {
       if (details.state !== "stopping") {

@@ -143,7 +143,10 @@ export function Volumes() {
         ["Size", (volume) => bytes(volume.sizeBytes), "number"],
         ["Used", ({ usedPercent }) => usedPercent !== undefined && `${usedPercent}%`, "number"],
         ["Used by", (volume) => !!volume.vms?.length && <VmLinks names={volume.vms} />],
-        ["Deployment", ({ deployment, deploymentRemoved }) => deploymentRemoved ? `${deployment} (removed)` : deployment],
+        [
+          "Deployment",
+          ({ deployment, deploymentRemoved }) => (deploymentRemoved ? `${deployment} (removed)` : deployment),
+        ],
         ["Notes", (volume) => volume.copies?.reason, "text"],
       ]}
       actions={volumeActions}

@@ -22,7 +22,14 @@ final class SmallDisks implements AutoCloseable {
 
     void mount(Member host) throws IOException {
         Files.createDirectory(host.data());
-        run("mount", "-t", "tmpfs", "-o", "size=1g,mode=700", "tmpfs", host.data().toString());
+        run(
+                "mount",
+                "-t",
+                "tmpfs",
+                "-o",
+                "size=1g,mode=700",
+                "tmpfs",
+                host.data().toString());
         mounted.add(host.data());
     }
 

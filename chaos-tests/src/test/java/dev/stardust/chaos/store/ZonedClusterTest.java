@@ -72,7 +72,7 @@ class ZonedClusterTest {
         operator.out("cluster set copies 3");
         operator.with(
                         "deploy",
-                        "name: app\nvms: [{name: web, memory: 32MiB, restart: always, args: rate_mibs=0 hb_ms=250,"
+                        "name: app\nvms: [{name: web, memory: 32MiB, restart: always, restartFrom: image, args: rate_mibs=0 hb_ms=250,"
                                 + " disks: [{image: used}]}]\n")
                 .ok();
         assertReads("web", "used");

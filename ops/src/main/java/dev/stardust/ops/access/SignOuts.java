@@ -1,11 +1,11 @@
 package dev.stardust.ops.access;
 
-import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
@@ -60,7 +60,8 @@ public final class SignOuts {
                         .orElseGet(() -> CompletableFuture.completedStage(null)))
                 .whenComplete((stored, failure) -> {
                     if (failure != null && Instant.now().isBefore(expires)) {
-                        Background.shared().after("sign-out", RetryPolicy.STEADY.delayMs(), () -> share(token, expires));
+                        Background.shared()
+                                .after("sign-out", RetryPolicy.STEADY.delayMs(), () -> share(token, expires));
                     }
                 });
     }

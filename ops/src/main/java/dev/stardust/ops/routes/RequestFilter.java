@@ -34,9 +34,9 @@ record RequestFilter(
     public <Q, A> CompletionStage<A> around(
             Operation<Q, A> operation, Call<Q> call, Supplier<CompletionStage<A>> work) {
         quota.check(operation, registry.now());
-        Supplier<CompletionStage<A>> audited =
-                operation.audited()
-                ? () -> RequestAudit.run(catalog, eventLog, operation, call, work).thenCompose(this::onceVisible)
+        Supplier<CompletionStage<A>> audited = operation.audited()
+                ? () -> RequestAudit.run(catalog, eventLog, operation, call, work)
+                        .thenCompose(this::onceVisible)
                 : work;
         Supplier<CompletionStage<A>> held = () -> holds.run(catalog, operation.gcHold(), audited);
         return operation.needsQuorum() ? withQuorum(held) : held.get();
