@@ -127,6 +127,10 @@ class JvmServiceTest extends OnThreeHosts {
         user.out("run -d --name old --from " + user.out("snapshot ls -q site").strip());
         assertEquals("rows\n", shell("old", "cat /file"));
 
+        assertTrue(user.type("deployment rollback app").ok().err().contains("stardust snapshot ls site"));
+        assertEquals(first, imageOf("site"));
+
+        deploy("--fresh-disk site", site.formatted(""), job).ok();
         user.out("deployment rollback app");
         assertEquals(first, imageOf("site"));
     }

@@ -5,6 +5,8 @@ import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -102,6 +104,23 @@ class JvmVolumeTest extends OnThreeHosts {
                         """
                                 .formatted(JvmCluster.LINUX, volume, replicas))
                 .ok();
+    }
+
+    @Test
+    void aDeployRestartsACloneOnlyIfItsValuesHaveChanged() throws Exception {
+        String file = "services: {db: {image: " + JvmCluster.LINUX
+                + ", pull_policy: never, mem_limit: 32m, network_mode: none,"
+                + " command: sleep 9999, stop_grace_period: 0s, env_file: db.env}}";
+        Path variables = Files.writeString(cluster.folder().resolve("db.env"), "PASSWORD=one");
+        user.with("deploy --name shop", file).ok();
+        user.out("deployment clone shop pr");
+        user.out("deployment rm --force shop@1");
+        shell("pr-db", "echo kept >/root");
+        assertTrue(user.out("inspect -o json pr-db").contains("shop."), "the clone has no value of its original");
+        user.with("deploy --name pr", file).ok();
+        assertEquals("kept\n", shell("pr-db", "cat /root"));
+        Files.writeString(variables, "PASSWORD=two");
+        assertTrue(user.with("deploy --name pr", file).ok().err().contains("restarting pr-db"));
     }
 
     /** Appends a line to the file in each of the two volumes, and returns both files. */

@@ -23,6 +23,11 @@ public record FileCopy(String secret, String path, String source) {
         return secret.endsWith("." + EMPTY_DIRECTORY);
     }
 
+    /** Whether that secret holds the copy. The secret of a clone may have its original's prefix. */
+    public boolean isIn(String other) {
+        return other.substring(other.indexOf('.') + 1).equals(secret.substring(secret.indexOf('.') + 1));
+    }
+
     /** Returns the copies that a deployment's file lists. */
     public static List<FileCopy> rememberedIn(String file) {
         if (!file.contains(FIELD)) {

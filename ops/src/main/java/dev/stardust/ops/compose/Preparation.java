@@ -2,6 +2,7 @@ package dev.stardust.ops.compose;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Images.Sought;
 import dev.stardust.ops.resource.Secrets;
 import dev.stardust.ops.resource.Volumes;
@@ -52,6 +53,8 @@ public final class Preparation {
 
         boolean isClone(String deployment);
 
+        Deployments.Details deployment(String name);
+
         void pull(Sought image, String name, boolean plainHttp);
 
         /** Without {@code store}, only looks for a version that has the value. */
@@ -79,6 +82,9 @@ public final class Preparation {
     public record Result(boolean complete, List<String> notes) {}
 
     private static final Pattern ON_LOOPBACK = Pattern.compile("(localhost|127\\.[0-9.]+|\\[::1])(:[0-9]+)?/.*");
+
+    /** Matches a reference to a stored value, and captures its project. */
+    private static final Pattern STORED_VALUE = Pattern.compile("(?<![\\w.-])([a-z0-9-]++)\\.[\\w.-]++@");
 
     private final Translation compose;
     private final Mode mode;
@@ -111,12 +117,48 @@ public final class Preparation {
         }
         requireBorrowedVolumes();
         Set<String> notes = new LinkedHashSet<>();
+        String cloneFile = compose.values().isEmpty() ? "" : fileOfClone();
         for (StoredValue value : compose.values()) {
-            Secrets.Stored stored = cluster.stage(value, mode.includes(Mode.PLAN));
-            value.storedAs(stored.version());
-            notes.addAll(stored.notes());
+            if (!keepValueOfOriginal(value, cloneFile)) {
+                Secrets.Stored stored = cluster.stage(value, mode.includes(Mode.PLAN));
+                value.storedAs(stored.version());
+                notes.addAll(stored.notes());
+            }
         }
         return new Result(complete, List.copyOf(notes));
+    }
+
+    /** Returns empty text unless the project is deployed to a clone or a restored copy. */
+    private String fileOfClone() {
+        List<Deployments.Version> history = cluster.isClone(compose.name())
+                ? cluster.deployment(compose.name()).history()
+                : List.of();
+        return history.isEmpty()
+                ? ""
+                : Objects.requireNonNullElse(history.get(history.size() - 1).text(), "");
+    }
+
+    /** A clone starts with the values of its original. An equal value under another name would replace its VMs. */
+    private boolean keepValueOfOriginal(StoredValue value, String cloneFile) throws IOException {
+        for (String project : STORED_VALUE
+                .matcher(cloneFile)
+                .results()
+                .map(found -> found.group(1))
+                .distinct()
+                .toList()) {
+            StoredValue original = value.inProject(project);
+            String secret = original.name();
+            if (!project.equals(compose.name())
+                    && cloneFile.contains(secret + "@")
+                    && cluster.withPrefix(secret).equals(secret)) {
+                String version = cluster.stage(original, false).version();
+                if (cloneFile.contains(secret + "@" + version)) {
+                    value.storedAs(secret, version);
+                    return true;
+                }
+            }
+        }
+        return false;
     }
 
     private void requireBorrowedVolumes() {

@@ -13,12 +13,14 @@ public final class StoredValue {
     }
 
     private final String name;
+    private final String key;
     private final boolean directory;
     private Content content;
     private final List<Value> references = new ArrayList<>();
 
-    StoredValue(String name, boolean directory, Content content) {
-        this.name = name;
+    StoredValue(String project, String key, boolean directory, Content content) {
+        this.name = Names.ofSecret(project + "." + key);
+        this.key = key;
         this.directory = directory;
         this.content = content;
     }
@@ -48,8 +50,17 @@ public final class StoredValue {
         return reference;
     }
 
+    /** Returns this value as another project stores it. */
+    StoredValue inProject(String project) {
+        return new StoredValue(project, key, directory, content);
+    }
+
     /** Makes the translated file name this version of the secret. */
     public void storedAs(String version) {
-        references.forEach(reference -> reference.text = name + "@" + version);
+        storedAs(name, version);
+    }
+
+    void storedAs(String secret, String version) {
+        references.forEach(reference -> reference.text = secret + "@" + version);
     }
 }

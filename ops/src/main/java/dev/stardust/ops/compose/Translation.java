@@ -208,7 +208,7 @@ public final class Translation {
     /** Returns a reference to a value that is stored as a secret of this project. */
     Value stored(String key, Value place, boolean directory, StoredValue.Content content) {
         return values.computeIfAbsent(
-                        Names.ofSecret(name + "." + key), secret -> new StoredValue(secret, directory, content))
+                        Names.ofSecret(name + "." + key), secret -> new StoredValue(name, key, directory, content))
                 .reference(place);
     }
 

@@ -34,6 +34,11 @@ record CallerCluster(Subrequests requests, Job job) implements Preparation.Clust
     }
 
     @Override
+    public Deployments.Details deployment(String name) {
+        return send(Deployments.GET, null, Map.of("deployment", name));
+    }
+
+    @Override
     public String withPrefix(String name) {
         return NamedToken.withPrefix(job.caller().prefix(), name);
     }

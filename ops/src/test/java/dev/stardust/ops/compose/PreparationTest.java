@@ -9,6 +9,7 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.security.NamedToken;
 import dev.stardust.ops.compose.Preparation.Mode;
+import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Images.Sought;
 import dev.stardust.ops.resource.Secrets;
 import dev.stardust.ops.resource.Volumes;
@@ -195,6 +196,11 @@ class PreparationTest {
         @Override
         public boolean isClone(String deployment) {
             return deployment.endsWith("-clone");
+        }
+
+        @Override
+        public Deployments.Details deployment(String name) {
+            return new Deployments.Details(name, List.of(), List.of(), null);
         }
 
         @Override

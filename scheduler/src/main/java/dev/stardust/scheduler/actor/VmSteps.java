@@ -146,7 +146,11 @@ final class VmSteps {
         Rules rules = wanted.ruled();
         // The earlier file of a rollback may predate the setting with which the VM got its present image.
         boolean undoes = options.purpose() == DeployOptions.Purpose.ROLLBACK
-                && (before.ruled().freshDisk() != null || before.ruled().recreate() != null);
+                && (before.ruled().freshDisk() != null
+                        || before.ruled().recreate() != null
+                        || Revision.all(picture, deployment).values().stream()
+                                .anyMatch(revision -> revision.freshDisks()
+                                        .contains(before.spec().name())));
         return rules.freshDisk() != null
                 || (options.update() != null && options.update().freshDisks())
                 || (rules.keepsDisk() == null
@@ -163,6 +167,9 @@ final class VmSteps {
                     ErrorCode.REFUSED,
                     "cannot deploy VM " + name
                             + ": its image has changed, and its disk holds the data that the VM wrote."
+                            + (options.purpose() == DeployOptions.Purpose.ROLLBACK
+                                    ? " Deploy the file of that revision instead of rolling back."
+                                    : "")
                             + " To run the new image, set 'freshDisk: true' or deploy with '--fresh-disk " + name
                             + "'; the old disk is kept as a snapshot. To stay on the old disk, set 'freshDisk: false'");
         }

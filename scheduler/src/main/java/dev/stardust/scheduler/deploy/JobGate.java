@@ -36,7 +36,10 @@ public final class JobGate {
         }
         return Integer.valueOf(0).equals(view.exitCode())
                 ? Optional.of(VmReply.done(vm))
-                : failed("the job failed: " + view.reason());
+                : failed(
+                        view.exitCode() == null && view.in(VmState.STOPPED)
+                                ? "the job did not finish: " + view.reason() + ". To run it, deploy again"
+                                : "the job failed: " + view.reason());
     }
 
     private Optional<VmReply> failed(String why) {

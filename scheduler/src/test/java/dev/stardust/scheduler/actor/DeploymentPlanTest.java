@@ -389,13 +389,14 @@ final class DeploymentPlanTest {
 
     @Test
     void aDiskBecomesDisposableOnlyAfterItsFirstReplacement() {
-        Rules recreates = Rules.builder().recreate(true).build();
+        Rules recreates = Rules.builder().recreate(true).fromImage(true).build();
         RegistryState state =
                 deployed(currentHost(), plan(Picture.of(currentHost()), "d", List.of(withDisk("x", "aa"))));
         DeploymentPlan same =
                 plan(Picture.of(state), "d", List.of(withDisk("x", "aa").under(recreates)));
         assertEquals(List.of(VmChange.Kind.SAME), kinds(same));
         assertFalse(same.steps().get(0).entry().hasDisposableDisks());
+        assertFalse(same.steps().get(0).entry().ruled().acceptsLoss());
 
         List<VmEntry> changed = List.of(withDisk("x", "bb").under(recreates));
         assertEquals(
@@ -406,6 +407,12 @@ final class DeploymentPlanTest {
         VmChange later = plan(Picture.of(disposable), "d", changed).changes().get(0);
         assertTrue(later.freshDisk());
         assertNull(later.savesDisk());
+        assertTrue(plan(Picture.of(state), "d", changed)
+                .steps()
+                .get(0)
+                .entry()
+                .ruled()
+                .acceptsLoss());
     }
 
     @Test

@@ -233,7 +233,10 @@ public record VmEntry(
 
     /** Returns this entry for a VM that keeps the disks of {@code before}, which do not become disposable. */
     public VmEntry onKeptDisksOf(VmEntry before) {
-        Rules lasting = ruled().toBuilder().recreate(null).build();
+        // Together with 'recreate', 'restartFrom: image' means that disposable disks need no copies.
+        Boolean fromImage =
+                (ruled().recreate() == null || before.ruled().fromImage() != null) ? ruled().fromImage() : null;
+        Rules lasting = ruled().toBuilder().recreate(null).fromImage(fromImage).build();
         return before.hasDisposableDisks() ? this : under(lasting.equals(Rules.NONE) ? null : lasting);
     }
 

@@ -84,6 +84,7 @@ final class BoundVolumes {
      * @param chosen whether the user has given {@code --binds}
      */
     void requireUnambiguous(Plan plan, boolean chosen) {
+        requireSavedCopies(plan);
         List<String> kept = vmsExcept(plan, "new", "gone", "stop");
         List<String> used = all().keySet().stream()
                 .filter(name -> all().get(name).used() && existing.contains(name))
@@ -122,6 +123,19 @@ final class BoundVolumes {
                 requireChoiceOfHost(name, path, chosen);
             }
         });
+    }
+
+    private void requireSavedCopies(Plan plan) {
+        List<Path> files = compose == null
+                ? List.of()
+                : Stream.concat(
+                                compose.hostPaths().stream(),
+                                all().values().stream().map(Translation.BoundVolume::path))
+                        .filter(Files::isRegularFile)
+                        .toList();
+        if (!files.isEmpty()) {
+            vmsExcept(plan, "new", "gone", "same", "live").forEach(new WrittenCopies(client, files)::requireSaved);
+        }
     }
 
     private static List<String> vmsExcept(Plan plan, String... changes) {

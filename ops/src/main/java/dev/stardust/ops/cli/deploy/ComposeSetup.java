@@ -86,6 +86,11 @@ final class ComposeSetup implements Preparation.Cluster, Preparation.Workstation
     }
 
     @Override
+    public Deployments.Details deployment(String name) {
+        return client.ask(Deployments.GET, null, name);
+    }
+
+    @Override
     public String withPrefix(String name) {
         return TokenCommand.withPrefix(client, name);
     }

@@ -2,6 +2,7 @@ package dev.stardust.ops.cli.deploy;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.cli.CliContext;
 import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.cli.Units;
@@ -250,7 +251,13 @@ public final class DeploymentCommand {
 
         @Override
         protected Plan fetch(ApiClient client) {
-            return follow(client, Deployments.ROLL_BACK, new Deployments.Rollback(revision), "the rollback");
+            Plan done = follow(client, Deployments.ROLL_BACK, new Deployments.Rollback(revision), "the rollback");
+            done.changes().stream().filter(change -> change.savesDisk() != null).forEach(change -> CliContext.current()
+                    .err()
+                    .println(change.vm()
+                            + " has a fresh disk of that revision's image. Its earlier disks are snapshots: see 'stardust snapshot ls "
+                            + change.vm() + "'"));
+            return done;
         }
     }
 

@@ -47,7 +47,7 @@ public final class OutdatedCopies {
     private void report(String vm, String deployment, String path, String reference) {
         String secret = reference.split("@", 2)[0];
         Optional<FileCopy> copy = byDeployment.computeIfAbsent(deployment, this::copiesOf).stream()
-                .filter(each -> each.secret().equals(secret) && each.path().equals(path))
+                .filter(each -> each.isIn(secret) && each.path().equals(path))
                 .findFirst();
         if (copy.isEmpty() && !FileCopy.isOfBind(secret)) {
             return;
