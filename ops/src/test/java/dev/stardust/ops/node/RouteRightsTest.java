@@ -437,9 +437,7 @@ class RouteRightsTest {
         registry.beforeNextResponse(() -> await(node.ask(Tokens.REVOKE, null, "token", "eve")));
         assertEquals(
                 "REFUSED", prepare("eve", "eve", "image: tool").path("code").asText());
-        assertEquals(
-                List.of("POST /images/pull accepted", "POST /secrets/eve.configs.key/versions refused"),
-                auditOf("eve"));
+        assertEquals(List.of("POST /images/pull accepted", "GET /deployments refused"), auditOf("eve"));
 
         assertContains("cannot use the secret 'shop.configs.key'", prepare("bob", "shop", "image: tool"));
         assertEquals(
