@@ -6,6 +6,7 @@ import dev.stardust.cluster.protocol.WireTypes;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.cluster.security.Credentials;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
@@ -106,6 +107,27 @@ public final class ClusterNode<T> implements AutoCloseable {
         return starts;
     }
 
+    /**
+     * Replaces the actor system, and waits for its successor. A host whose lease has ended must assume that the cluster has
+     * downed it, although its actor system learns of that only seconds later.
+     */
+    public void replaceSystem() {
+        int old;
+        ActorSystem<T> ending;
+        synchronized (this) {
+            old = starts;
+            ending = system;
+        }
+        var unused = CoordinatedShutdown.get(ending).run(CoordinatedShutdown.clusterDowningReason(), Optional.empty());
+        if (!RetryPolicy.POLL.withinSeconds(STOP_S).await(() -> isReplaced(old))) {
+            LOG.warn("no new actor system has started within {} s", STOP_S);
+        }
+    }
+
+    private synchronized boolean isReplaced(int start) {
+        return closed || starts > start;
+    }
+
     private synchronized void startSystem() {
         if (closed) {
             return;
@@ -169,7 +191,7 @@ public final class ClusterNode<T> implements AutoCloseable {
                 return;
             }
         }
-        LOG.warn("the actor system stopped because it was downed or quarantined; starting a new one");
+        LOG.warn("the actor system stopped because it was downed, quarantined or without a lease; starting a new one");
         restart();
     }
 

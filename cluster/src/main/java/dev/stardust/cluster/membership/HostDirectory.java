@@ -106,13 +106,17 @@ public final class HostDirectory implements HostVerdicts {
      * Returns the Pekko seed nodes: the live hosts, oldest lease first, and this host. Pekko lets only the first seed
      * node found a new cluster, and only if no other responds. Once this node has seen its own lease granted, every
      * older node is in the list. A new or returning host therefore never founds a second cluster just because the
-     * others are slow.
+     * others are slow. While no host has a lease, the list is empty, because each host would found its own cluster.
      */
     public List<Address> seedNodes(String selfId, HostAddress self) {
-        Stream<String> living = registry.now().under(ALIVE).stream()
+        List<String> living = registry.now().under(ALIVE).stream()
                 .sorted(Comparator.comparingLong(Entry::modRevision)) // written by the grant, not by renewals
-                .map(entry -> entry.key().substring(ALIVE.length()));
-        return Stream.concat(living, Stream.of(selfId))
+                .map(entry -> entry.key().substring(ALIVE.length()))
+                .toList();
+        if (living.isEmpty()) {
+            return List.of();
+        }
+        return Stream.concat(living.stream(), Stream.of(selfId))
                 .distinct()
                 .flatMap(id -> (id.equals(selfId) ? Optional.of(self) : address(id)).stream())
                 .map(HostAddress::artery)

@@ -53,17 +53,24 @@ final class LeaderClient {
         this.rpc = new GrpcFactory(host.parameters()).newRaftClientRpc(clientId, host.properties());
     }
 
-    CompletableFuture<byte[]> write(byte[] body, long deadlineMs, String what) {
+    /** @param logIndex the index of a write's log entry */
+    record Response(byte[] body, long logIndex) {}
+
+    CompletableFuture<Response> write(byte[] body, long deadlineMs, String what) {
         return new Call(RaftClientRequest.writeRequestType(), body, deadlineMs, what, false).start();
     }
 
     /** Passes a renewal to the leader's {@link RenewalBatcher}. A stale read is the only request that costs Raft nothing. */
     CompletableFuture<byte[]> offer(byte[] renewal, long deadlineMs, String what) {
-        return new Call(RaftClientRequest.staleReadRequestType(0), renewal, deadlineMs, what, false).start();
+        return new Call(RaftClientRequest.staleReadRequestType(0), renewal, deadlineMs, what, false)
+                .start()
+                .thenApply(Response::body);
     }
 
     CompletableFuture<byte[]> read(long deadlineMs, String what) {
-        return new Call(RaftClientRequest.readRequestType(), new byte[0], deadlineMs, what, false).start();
+        return new Call(RaftClientRequest.readRequestType(), new byte[0], deadlineMs, what, false)
+                .start()
+                .thenApply(Response::body);
     }
 
     /**
@@ -129,7 +136,7 @@ final class LeaderClient {
         private final long deadlineMs;
         private final String what;
         private final boolean listens;
-        private final CompletableFuture<byte[]> answer = new CompletableFuture<>();
+        private final CompletableFuture<Response> answer = new CompletableFuture<>();
         private RaftPeer suggestion;
         private Throwable last;
 
@@ -143,7 +150,7 @@ final class LeaderClient {
             this.what = what;
         }
 
-        private CompletableFuture<byte[]> start() {
+        private CompletableFuture<Response> start() {
             open.add(this);
             var unused = answer.whenComplete((result, failure) -> open.remove(this));
             schedule(this::attempt, 0);
@@ -176,7 +183,7 @@ final class LeaderClient {
                 return;
             }
             if (listens && host.hasRecentContact()) {
-                answer.complete(new byte[0]);
+                answer.complete(new Response(new byte[0], 0));
                 return;
             }
             Optional<RaftPeerId> known = host.leader();
@@ -235,7 +242,7 @@ final class LeaderClient {
         private void answered(RaftPeerId target, long startNs, RaftClientReply reply, Throwable error) {
             Throwable failure = error != null ? JavaUtils.unwrapCompletionException(error) : reply.getException();
             if (failure == null && reply.isSuccess()) {
-                answer.complete(reply.getMessage().getContent().toByteArray());
+                answer.complete(new Response(reply.getMessage().getContent().toByteArray(), reply.getLogIndex()));
                 return;
             }
             if (failure instanceof StateMachineException) {

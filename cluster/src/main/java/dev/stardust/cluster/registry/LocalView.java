@@ -21,7 +21,12 @@ final class LocalView {
     private final List<Consumer<List<WatchEvent>>> watches = new CopyOnWriteArrayList<>();
     private final TreeMap<Long, List<CompletableFuture<RegistryState>>> waiting = new TreeMap<>();
     private final Lane lane = Background.shared().lane("registry-watch");
+    private final StateDelay delay;
     private volatile RegistryState state = RegistryState.EMPTY;
+
+    LocalView(StateDelay delay) {
+        this.delay = delay;
+    }
 
     RegistryState state() {
         return state;
@@ -29,6 +34,10 @@ final class LocalView {
 
     /** Publishes the state after a transaction. */
     void applied(RegistryState next, List<WatchEvent> events) {
+        delay.update(next.index(), () -> publish(next, events));
+    }
+
+    private void publish(RegistryState next, List<WatchEvent> events) {
         if (next.index() <= state.index()) {
             return;
         }
@@ -42,6 +51,7 @@ final class LocalView {
     /** Publishes a snapshot that was loaded from disk or received from the leader. */
     void installed(RegistryState next) {
         applied(next, List.of(new WatchEvent.Resync(next.revision())));
+        delay.release(next.index());
     }
 
     private void reached(long index) {
@@ -58,6 +68,7 @@ final class LocalView {
 
     /** Returns the state once it includes log index {@code index} and the watches have been notified. */
     CompletableFuture<RegistryState> at(long index) {
+        delay.release(index);
         CompletableFuture<RegistryState> future = new CompletableFuture<>();
         synchronized (waiting) {
             if (index > state.index()) {

@@ -40,6 +40,9 @@ public final class RaftRegistry implements Registry, AutoCloseable {
     private static final long CHECK_MS = 1_000;
     private static final long MEMBERS_DEADLINE_MS = 60_000;
 
+    /** A write has succeeded even if this node stays behind for longer. */
+    private static final long CATCH_UP_MS = 5_000;
+
     /** A peer's role in Raft. */
     public enum Role {
         VOTER,
@@ -47,7 +50,8 @@ public final class RaftRegistry implements Registry, AutoCloseable {
     }
 
     private final RaftSettings settings;
-    private final LocalView view = new LocalView();
+    private final StateDelay delay = new StateDelay(StateDelay.CONFIGURED_MS);
+    private final LocalView view = new LocalView(delay);
     private final Lane lane = Background.dedicatedLane("registry-client");
     private final Lane guard = Background.shared().lane("registry-guard");
     private final RaftServerSupervisor host;
@@ -116,14 +120,29 @@ public final class RaftRegistry implements Registry, AutoCloseable {
         }
         return Measurements.time(
                         Measurements.Timed.RAFT_COMMIT,
-                        () -> caller.write(body, settings.deadlineMs(), "transaction " + txn.requestId()))
-                .thenApply(answer -> {
+                        () -> delay.write(
+                                () -> caller.write(body, settings.deadlineMs(), "transaction " + txn.requestId())))
+                .thenCompose(response -> onceVisible(txn, response))
+                .thenApply(response -> {
                     try {
-                        return TxnCodec.decodeResult(answer);
+                        return TxnCodec.decodeResult(response.body());
                     } catch (IOException e) {
                         throw new RegistryException("transaction " + txn.requestId() + ": " + e.getMessage(), e);
                     }
                 });
+    }
+
+    /** Lease renewals must not wait for the watches. */
+    private CompletionStage<LeaderClient.Response> onceVisible(Txn txn, LeaderClient.Response response) {
+        return txn.then().stream().allMatch(Op.LeaseRenew.class::isInstance)
+                ? CompletableFuture.completedStage(response)
+                : view.at(response.logIndex())
+                        .completeOnTimeout(null, CATCH_UP_MS, TimeUnit.MILLISECONDS)
+                        .thenApplyAsync(state -> response, task -> {
+                            if (!lane.offer(task)) {
+                                task.run();
+                            }
+                        });
     }
 
     @Override

@@ -16,7 +16,10 @@ import java.util.function.Function;
  * The same transaction, with the same request id, may then be sent again.
  */
 public interface Registry {
-    /** Applies a transaction at most once, and reports whether its conditions held. */
+    /**
+     * Applies a transaction at most once, and reports whether its conditions held. Unless this node is seconds behind,
+     * {@link #now} and the watches have seen the transaction when the stage completes.
+     */
     CompletionStage<TxnResult> commit(Txn txn);
 
     /**

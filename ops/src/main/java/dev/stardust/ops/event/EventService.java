@@ -49,7 +49,8 @@ public record EventService(Supplier<Catalog> catalog, HostEventLogs logs) {
             pages.put(host, logs.fetch(host, after, name));
         }
         return CompletableFuture.allOf(pages.values().toArray(CompletableFuture[]::new))
-                .thenApply(done -> {
+                .thenCompose(done -> catalog.shown())
+                .thenApply(latest -> {
                     List<Upkeep.Event> events = new ArrayList<>();
                     Set<Upkeep.Event> vmRequests = new HashSet<>();
                     List<String> silent = new ArrayList<>();
@@ -72,7 +73,7 @@ public record EventService(Supplier<Catalog> catalog, HostEventLogs logs) {
                     }
                     events.sort(Comparator.comparing(event -> Instant.parse(event.time())));
                     return new Upkeep.Events(
-                            markEarlierVms(events, vmRequests, catalog.now()), EventCursor.format(known), more, silent);
+                            markEarlierVms(events, vmRequests, latest), EventCursor.format(known), more, silent);
                 });
     }
 

@@ -2,6 +2,7 @@ package dev.stardust.ops.host;
 
 import java.time.Duration;
 import java.util.Optional;
+import java.util.concurrent.CompletionStage;
 
 /** Reports whether this host reaches its cluster, and why other hosts are dead. */
 public interface Liveness {
@@ -10,6 +11,12 @@ public interface Liveness {
 
     /** Returns whether the lease has run out or a quorum is unreachable right now. Blocks briefly. */
     boolean lacksMajority();
+
+    /**
+     * Completes once this host is alive again, if the cluster has declared it dead. Fails if that takes too long. Without a
+     * leader nothing is known, and it completes at once.
+     */
+    CompletionStage<?> rejoined();
 
     /** Returns the time until this host's lease runs out, or zero. */
     Duration leaseRemaining();

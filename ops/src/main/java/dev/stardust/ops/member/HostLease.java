@@ -3,11 +3,14 @@ package dev.stardust.ops.member;
 import dev.stardust.cluster.membership.HostDirectory;
 import dev.stardust.cluster.metrics.Measurements;
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.LeaseKeeper;
 import dev.stardust.cluster.registry.LeaseListener;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RaftRegistry;
 import dev.stardust.cluster.registry.WatchEvent;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.cluster.ring.RingMembership;
 import dev.stardust.ops.host.Liveness;
 import dev.stardust.scheduler.host.Fence;
@@ -41,6 +44,8 @@ final class HostLease implements Liveness {
 
     /** Limits the wait at shutdown, because the last nodes of a cluster to stop have no quorum. */
     private static final long RELEASE_TIMEOUT_MS = 3_000;
+
+    private static final RetryPolicy REJOIN = RetryPolicy.POLL.withinSeconds(30);
 
     private static final int REPLICATION = 2;
     private static final int RING_WEIGHT = 1;
@@ -76,8 +81,9 @@ final class HostLease implements Liveness {
      * Writes the host entry and its first lease in one transaction, because a host without a lease counts as dead.
      *
      * @param fence is notified of each renewal; null if fencing is disabled
+     * @param beforeReturn runs after the lease has ended, while the cluster still sees this host as dead
      */
-    void acquire(HostEntry entry, Fence fence) throws IOException, InterruptedException {
+    void acquire(HostEntry entry, Fence fence, Runnable beforeReturn) throws IOException, InterruptedException {
         String bootId = UUID.randomUUID().toString();
         long ttlMs = ClusterSetting.leaseLength(registry.now()).ttlMs();
         validUntilNs = Fence.nowNs() + TimeUnit.MILLISECONDS.toNanos(ttlMs);
@@ -114,6 +120,8 @@ final class HostLease implements Liveness {
                         Measurements.count(Measurements.Counted.LEASE_LOSSES, 1);
                         LOG.warn(
                                 "this host was taken for dead because its lease expired; its VMs that cannot fail over keep running");
+                        validUntilNs = Fence.nowNs();
+                        beforeReturn.run();
                     }
                 });
     }
@@ -136,6 +144,20 @@ final class HostLease implements Liveness {
     @Override
     public boolean isCutOff() {
         return Fence.nowNs() - validUntilNs > 0;
+    }
+
+    @Override
+    public CompletionStage<?> rejoined() {
+        return REJOIN.repeatUntil(dead -> !dead, () -> catalog.confirmed().thenApply(state -> state.filter(
+                                picture -> !picture.living().contains(hostId))
+                        .isPresent()))
+                .thenAccept(dead -> {
+                    if (dead) {
+                        throw new ClusterException(
+                                ErrorCode.REFUSED,
+                                "this node was taken for dead and is still rejoining its cluster, so nothing was done: try again, or use another node");
+                    }
+                });
     }
 
     void stopRenewing() {

@@ -110,7 +110,8 @@ public final class Member implements AutoCloseable {
     private MemoryRuntime memoryRuntime;
     private ImageLoader imageLoader;
     private StoreChecks checks;
-    private ClusterNode<NodeGuardian.Command> node;
+    private NodeGuardian guardian;
+    private volatile ClusterNode<NodeGuardian.Command> node;
 
     private Member(Settings settings, Identity identity, RaftRegistry registry, Credentials credentials) {
         this.settings = settings;
@@ -191,7 +192,7 @@ public final class Member implements AutoCloseable {
         vms.resume(keepers, components);
         memoryRuntime = new MemoryRuntime(this, vms);
 
-        lease.acquire(hostEntry(), keepers.fence());
+        lease.acquire(hostEntry(), keepers.fence(), this::replaceActors);
         components.add(this::releaseLease);
         Components.await("joining the chunk ring", lease.joinRing());
 
@@ -209,7 +210,7 @@ public final class Member implements AutoCloseable {
                 checkRoots,
                 surplusChunks,
                 new MirrorCheck(mirrors()));
-        NodeGuardian guardian = new NodeGuardian(this, vms, storage.machineEvents());
+        guardian = new NodeGuardian(this, vms, storage.machineEvents());
         node = components.add(ClusterNode.start(
                 self,
                 () -> directory.seedNodes(hostId, self),
@@ -233,6 +234,18 @@ public final class Member implements AutoCloseable {
         guardian.awaitInventory();
         memoryRuntime.start(components);
         vms.selfTest().ifPresent(SelfTestRuntime::start);
+    }
+
+    private void replaceActors() {
+        if (node == null) {
+            return;
+        }
+        node.replaceSystem();
+        try {
+            guardian.awaitInventory();
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
     }
 
     private Set<String> hostsWithKeyStore() {

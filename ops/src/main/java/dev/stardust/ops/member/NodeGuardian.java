@@ -38,7 +38,9 @@ final class NodeGuardian {
     private final Member member;
     private final VmRuntime vms;
     private final WorkerEventRouter machineEvents;
-    private final CountDownLatch inventoryRead = new CountDownLatch(1);
+
+    /** Each actor system gets a new one. */
+    private volatile CountDownLatch inventoryRead;
 
     NodeGuardian(Member member, VmRuntime vms, WorkerEventRouter machineEvents) {
         this.member = member;
@@ -58,6 +60,8 @@ final class NodeGuardian {
     }
 
     Behavior<Command> create() {
+        CountDownLatch read = new CountDownLatch(1);
+        inventoryRead = read;
         return Behaviors.setup(context -> {
             context.spawn(member.chunks().behavior(), ChunkShards.NAME);
             ActorRef<HostActor.Command> host = context.spawn(vms.hostBehavior(), HostActor.NAME);
@@ -85,7 +89,7 @@ final class NodeGuardian {
             vms.inventory().whenComplete((steps, failure) -> {
                 if (failure == null) {
                     host.tell(new HostActor.TakeUp(steps));
-                    inventoryRead.countDown();
+                    read.countDown();
                 }
             });
             return Behaviors.empty();

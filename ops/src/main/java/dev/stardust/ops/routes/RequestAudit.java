@@ -33,7 +33,8 @@ final class RequestAudit {
             Call<Q> call,
             Supplier<CompletionStage<A>> work) {
         Matcher first = PATH_PARAMETER.matcher(operation.path());
-        String name = first.find() && !call.all(first.group(1)).isEmpty()
+        boolean namedInPath = first.find() && !call.all(first.group(1)).isEmpty();
+        String name = namedInPath
                 ? call.word(first.group(1))
                 : call.body() instanceof JsonNode vm
                         ? vm.path("name").asText("")
@@ -43,7 +44,8 @@ final class RequestAudit {
         String action = RequestDescriptions.of(operation, name);
         String by = caller(call);
         boolean aboutVm = !name.isEmpty() && RequestDescriptions.isAboutVm(operation);
-        String vmId = aboutVm ? catalog.now().idOf(name) : null;
+        // A request that creates a VM has no id, even if this node's view still has a removed namesake.
+        String vmId = aboutVm && namedInPath ? catalog.now().idOf(name) : null;
         events.addRequest(name, action, by, vmId, aboutVm);
         return work.get().whenComplete((done, failure) -> {
             if (failure != null) {

@@ -16,8 +16,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
 /**
- * Applies the guards that each API {@link Operation} declares, in this order: the size of the cluster state, the quorum check, the garbage collection
- * hold, and the audit event.
+ * Applies the guards that each API {@link Operation} declares, in this order: the size of the cluster state, the quorum
+ * check, this host's lease, the garbage collection hold, and the audit event.
  */
 record RequestFilter(
         Catalog catalog,
@@ -39,7 +39,15 @@ record RequestFilter(
                         .thenCompose(this::onceVisible)
                 : work;
         Supplier<CompletionStage<A>> held = () -> holds.run(catalog, operation.gcHold(), audited);
-        return operation.needsQuorum() ? withQuorum(held) : held.get();
+        if (operation.needsQuorum()) {
+            return withQuorum(held);
+        }
+        return operation.audited() && liveness.isCutOff() ? onceRejoined(held) : held.get();
+    }
+
+    /** A host that was taken for dead replaces its actor system, which would lose the request. */
+    private <A> CompletionStage<A> onceRejoined(Supplier<CompletionStage<A>> work) {
+        return liveness.rejoined().thenComposeAsync(alive -> work.get(), io);
     }
 
     /** Holds a response back until this node's view has the change, so that the caller's next request sees it. */
@@ -59,7 +67,7 @@ record RequestFilter(
                 .exceptionally(failure -> {
                     throw noQuorum();
                 })
-                .thenComposeAsync(state -> work.get(), io);
+                .thenCompose(state -> onceRejoined(work));
     }
 
     private static ClusterException noQuorum() {
