@@ -35,8 +35,6 @@
     <linux.tests.none>false</linux.tests.none>
     <vmm.tests.jvm>${java.home}/bin/java</vmm.tests.jvm>
     <vmm.tests.jvms>1</vmm.tests.jvms>
-    <!-- 1 in a lab machine. The summary accepts a retry only after a known stall of the emulator. -->
-    <vmm.tests.reruns>0</vmm.tests.reruns>
     <project.build.outputTimestamp>2026-01-01T00:00:00Z</project.build.outputTimestamp>
     <aeron.version>1.51.0</aeron.version>
     <agrona.version>2.6.0</agrona.version>
@@ -274,6 +272,11 @@
         <version>4.0.2</version>
       </dependency>
       <dependency>
+        <groupId>org.awaitility</groupId>
+        <artifactId>awaitility</artifactId>
+        <version>4.3.0</version>
+      </dependency>
+      <dependency>
         <groupId>net.jqwik</groupId>
         <artifactId>jqwik</artifactId>
         <version>1.9.2</version>
@@ -300,6 +303,11 @@
     <dependency>
       <groupId>org.junit.jupiter</groupId>
       <artifactId>junit-jupiter</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.awaitility</groupId>
+      <artifactId>awaitility</artifactId>
       <scope>test</scope>
     </dependency>
     <dependency>
@@ -364,6 +372,18 @@
             <arg>-XDstringConcat=inline</arg>
           </compilerArgs>
         </configuration>
+        <executions>
+          <execution>
+            <id>default-testCompile</id>
+            <configuration>
+              <compileSourceRoots>
+                <root>${project.build.testSourceDirectory}</root>
+                <!-- Shared helpers. A test jar would break the product's build, which compiles no tests. -->
+                <root>${maven.multiModuleProjectDirectory}/src/test/java</root>
+              </compileSourceRoots>
+            </configuration>
+          </execution>
+        </executions>
       </plugin>
       <plugin>
         <groupId>com.diffplug.spotless</groupId>
@@ -414,7 +434,6 @@
               <!-- Each further engine scans all classes again, which is slow in a lab. -->
               <includeJUnit5Engines>junit-jupiter</includeJUnit5Engines>
               <tempDir>surefire-vmm</tempDir>
-              <rerunFailingTestsCount>${vmm.tests.reruns}</rerunFailingTestsCount>
               <reportsDirectory>${project.build.directory}/surefire-reports/vmm</reportsDirectory>
             </configuration>
           </execution>

@@ -90,8 +90,6 @@
               <skip>${linux.tests.none}</skip>
               <forkCount>1</forkCount>
               <groups>linux-portable</groups>
-              <!-- The summary accepts a retry only after a known stall of the emulator. -->
-              <rerunFailingTestsCount>1</rerunFailingTestsCount>
               <reportsDirectory>${project.build.directory}/surefire-reports/linux-portable</reportsDirectory>
             </configuration>
           </execution>

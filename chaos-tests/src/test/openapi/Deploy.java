@@ -15,7 +15,8 @@ import org.openapitools.client.model.VmsDetails;
 /** Deploys a file and runs a VM. PortableApiTest compiles this program with a client that it generates. */
 public final class Deploy {
     public static void main(String[] args) throws Exception {
-        String token = Files.readString(Path.of(System.getenv("STARDUST_TOKEN_FILE"))).strip();
+        String token =
+                Files.readString(Path.of(System.getenv("STARDUST_TOKEN_FILE"))).strip();
         ApiClient client = new ApiClient();
         client.updateBaseUri("http://" + System.getenv("STARDUST_NODE") + "/v1");
         client.setRequestInterceptor(request -> request.header("Authorization", "Bearer " + token));
@@ -25,7 +26,8 @@ public final class Deploy {
                 .name("generated")
                 .addVmsItem(new VmSpec().name("generated-1").memory("32MiB").cmdline("rate_mibs=0"));
         List<ApiJobState> jobs = List.of(
-                new DeploymentsApi(client).deploymentsDeploy(file, false, null, null, null, null, null),
+                new DeploymentsApi(client)
+                        .deploymentsDeploy(file, false, null, null, null, null, null, null, null, null),
                 vms.vmsRun(new RunSpec().name("generated-2").memory("32MiB").cmdline("rate_mibs=0")));
         for (ApiJobState job : jobs) {
             do {

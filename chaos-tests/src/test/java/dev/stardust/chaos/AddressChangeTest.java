@@ -1,5 +1,6 @@
 package dev.stardust.chaos;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -119,10 +120,8 @@ class AddressChangeTest {
 
     private String awaitError(Member host, String part) throws Exception {
         nodes.awaitState(host, "starting", Operator.LIMIT_MS);
-        String error;
-        do {
-            error = at(host).type("node ls").err();
-        } while (error.contains("still rejoining"));
+        eventually(() -> assertFalse(at(host).type("node ls").err().contains("still rejoining")));
+        String error = at(host).type("node ls").err();
         assertTrue(error.contains(part), error);
         return error;
     }
@@ -156,7 +155,7 @@ class AddressChangeTest {
     private void awaitRejoined(Member host) throws Exception {
         nodes.awaitState(host, "member", Operator.LIMIT_MS);
         at(host).await("/nodes", "", address(host));
-        LocalCluster.await("the new address is stored", Operator.LIMIT_MS, () -> StoredMembership.read(host.data())
+        eventually("the new address is stored", () -> StoredMembership.read(host.data())
                 .filter(stored -> stored.address().equals(address(host)))
                 .isPresent());
         assertTrue(Files.readString(host.data().resolve("node.log"))

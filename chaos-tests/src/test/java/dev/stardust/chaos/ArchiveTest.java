@@ -1,5 +1,6 @@
 package dev.stardust.chaos;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -43,9 +44,8 @@ class ArchiveTest {
             });
             cluster.form(TIMEOUT_S * 1_000);
             stardust(home, Cli.of(cluster, node).environment(), "run", "--name", "a", "--memory", "32MiB");
-            LocalCluster.await(
+            eventually(
                     "the guest prints a heartbeat",
-                    TIMEOUT_S * 1_000,
                     () -> GuestLog.read(node.serialLog("a")).last().isPresent());
             assertRunsFrom(home, "node", LocalCluster.nodeProcesses(node).get(0).pid());
             assertRunsFrom(

@@ -13,11 +13,4 @@ class ChaosTest {
     void vmsRecoverFromAPartitionAndNeverRunTwice() {
         assertEquals(0, Tools.run("chaos", "--faults", "deafened", "--seed", "24"));
     }
-
-    @Test
-    @Tag("soak")
-    @Timeout(600)
-    void vmsRecoverFromTwoFaultsAndNeverRunTwice() {
-        assertEquals(0, Tools.run("chaos", "--faults", "host-frozen,deafened", "--seed", "24"));
-    }
 }

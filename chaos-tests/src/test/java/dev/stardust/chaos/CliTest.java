@@ -1,5 +1,6 @@
 package dev.stardust.chaos;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -78,12 +79,8 @@ class CliTest {
     @Test
     @Order(2)
     void clusterStatusAndNodeLsShowTheOneHost() throws IOException, InterruptedException {
-        LocalCluster.await("the host is alive", TIMEOUT_MS, () -> nodes.client(node)
-                .get("/nodes")
-                .path(0)
-                .path("state")
-                .asText()
-                .equals("alive"));
+        eventually(() -> assertEquals(
+                "alive", nodes.client(node).get("/nodes").path(0).path("state").asText()));
         Answer status = cli.run("cluster", "status").ok();
         assertTrue(status.out().contains("1 alive of 1"), status::toString);
         assertTrue(status.out().contains("leader    node-1"), status::toString);
@@ -164,8 +161,7 @@ class CliTest {
         assertEquals("", cli.run("deploy", file.toString()).ok().err(), "nothing is restarted");
         Files.writeString(file, Files.readString(file).replace("64MiB", "80MiB"));
         assertTrue(cli.run("deploy", file.toString()).ok().err().contains("restarting web-1 (changed: memory)"));
-        LocalCluster.await(
-                "web-1 has booted with 80 MiB", TIMEOUT_MS, () -> log("web-1").contains("memory=80MiB"));
+        eventually("web-1 has booted with 80 MiB", () -> log("web-1").contains("memory=80MiB"));
         assertEquals("running", state("web-1"), "the restarted VM must not show the state of its predecessor");
         Path other = folder.resolve("other.yaml");
         Files.writeString(other, Files.readString(file).replace("name: two", "name: other"));
@@ -186,8 +182,7 @@ class CliTest {
         assertTrue(inspected.matches("(?s).*args +hb_ms=250 disk_kibs=64\n.*"), inspected);
         JsonNode json = cli.run("inspect", "solo", "-o", "json").json();
         assertEquals("running", json.path("state").asText());
-        LocalCluster.await("the guest of solo has printed 'ready'", TIMEOUT_MS, () -> log("solo")
-                .contains("\nready\n"));
+        eventually("the guest of solo has printed 'ready'", () -> log("solo").contains("\nready\n"));
         assertTrue(log("solo").startsWith("stardust test guest: memory=32MiB"), () -> log("solo"));
         Answer tail = cli.run("logs", "-n", "1", "solo").ok();
         assertEquals(1, tail.out().lines().count(), tail::toString);
@@ -217,11 +212,8 @@ class CliTest {
     void guestThatExitsIsShownAsEnded() throws IOException, InterruptedException {
         cli.run("run", "--name", "brief", "--memory", "32MiB", "--args", "run_s=1")
                 .ok();
-        LocalCluster.await("VM brief is in state ended", TIMEOUT_MS, () -> nodes.client(node)
-                .get("/vms/brief")
-                .path("state")
-                .asText()
-                .equals("ended"));
+        eventually(() -> assertEquals(
+                "ended", nodes.client(node).get("/vms/brief").path("state").asText()));
         assertTrue(log("brief").contains("bye errors=0"), () -> log("brief"));
         cli.run("rm", "brief").ok();
     }
@@ -264,7 +256,7 @@ class CliTest {
         cli.run("run", "--name", "lasting", "--memory", "32MiB").ok();
         started.destroy();
         assertTrue(started.waitFor(TIMEOUT_MS, TimeUnit.MILLISECONDS), "'node start' must exit on SIGTERM");
-        LocalCluster.await("the node process has exited", TIMEOUT_MS, () -> LocalCluster.nodeProcesses(node)
+        eventually("the node process has exited", () -> LocalCluster.nodeProcesses(node)
                 .isEmpty());
         assertEquals(1, LocalCluster.workerProcesses(node).size());
         assertFalse(Files.exists(node.data().resolve("run").resolve("aeron")), "the Aeron directory is left behind");
@@ -276,7 +268,7 @@ class CliTest {
         startNode();
         nodes.awaitState(node, "member", TIMEOUT_MS);
         started.toHandle().destroyForcibly();
-        LocalCluster.await("the node process has exited", TIMEOUT_MS, () -> LocalCluster.nodeProcesses(node)
+        eventually("the node process has exited", () -> LocalCluster.nodeProcesses(node)
                 .isEmpty());
         assertEquals(1, LocalCluster.workerProcesses(node).size());
     }

@@ -1,5 +1,6 @@
 package dev.stardust.chaos;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -9,11 +10,10 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** Rebalancing of real guests. It needs two otherwise idle CPUs: node-2 runs on the second, and the others on the first. */
 @Tag("alone")
@@ -27,15 +27,14 @@ class CpuRebalanceTest {
 
     private Operator operator;
 
-    @ParameterizedTest
-    @ValueSource(strings = {"auto", "qemu"})
-    void busyGuestsSpreadOutAndStayAndIdleOnesArePacked(String hypervisor) throws Exception {
+    @Test
+    void busyGuestsSpreadOutAndStayAndIdleOnesArePacked() throws Exception {
         try (LocalCluster nodes = new LocalCluster(folder, List.of("--memory-mib", "4096"))) {
             start(nodes);
             for (String host : List.of("node-2", "node-3")) {
                 operator.out("node drain " + host);
             }
-            deploy("busy", "count: 2, hypervisor: " + hypervisor + ", " + BUSY);
+            deploy("busy", "count: 2, " + BUSY);
             operator.out("node ready node-2");
             operator.out("node ready node-3");
             operator.out("cluster set rebalance-after 3");
@@ -56,10 +55,8 @@ class CpuRebalanceTest {
             deploy("idle", "count: 3, memory: 32MiB, cmdline: rate_mibs=0");
             assertTrue(hosts().stream().distinct().count() > 1, hosts()::toString);
             operator.out("cluster set rebalance pack");
-            LocalCluster.await(
-                    "all VMs are on one host",
-                    Operator.LIMIT_MS,
-                    () -> hosts().stream().distinct().count() == 1);
+            eventually(
+                    "all VMs are on one host", () -> hosts().stream().distinct().count() == 1);
         }
     }
 

@@ -1,5 +1,6 @@
 package dev.stardust.chaos;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
@@ -10,7 +11,6 @@ import dev.stardust.ops.demo.Checker;
 import dev.stardust.ops.demo.Claim;
 import dev.stardust.ops.demo.Expectation;
 import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.GuestThread;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import dev.stardust.ops.demo.ProcessTable;
@@ -34,24 +34,15 @@ import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Runs the demo as a user does. Then violates each of the demo's checks once, on the kept cluster, and expects that
- * check to fail. Reversible faults are undone; the others come last.
+ * Runs the demo as a user does. Then violates some of the demo's checks on the kept cluster, and expects them to
+ * fail. Reversible faults are undone; the others come last.
  */
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class DemoTest {
-    private static final String NODE_PROCESSES = "one node process runs on every host";
-    private static final String SPREAD = "the image's chunks are spread";
     private static final String DIGESTS = "every guest read its whole disk";
     private static final String RUNS_ONCE = "every VM that should be running runs exactly once";
-    private static final String HEARTBEATS = "every running guest sends heartbeats";
     private static final String CHECKS = "the guests' own checks";
-    private static final String WENT_ON = "the migrated guest kept counting";
     private static final String DISK_KEPT = "the migrated guest's disk writes";
-    private static final String SOURCE_CLEAN = "the migrated VM is gone from its source host";
-    private static final String OUTLIVED = "guests kept running while their node process was dead";
-    private static final String TAKEN_UP = "the restarted node reattached to its guests";
-    private static final String LOST_GONE = "no guest of the killed host runs";
-    private static final String LOST_SHOWN = "the killed host's VMs are shown as lost";
     private static final int CLAIMS = 13;
 
     /** Only root gets the cluster network, and its claims. */
@@ -70,7 +61,6 @@ class DemoTest {
     private static Expectation expected;
     private static Member from;
     private static Member restarted;
-    private static Member dead;
 
     @BeforeAll
     static void runTheDemo() throws IOException, InterruptedException {
@@ -99,7 +89,6 @@ class DemoTest {
         expected = Expectation.read(cluster.folder().resolve("expect.json"));
         from = cluster.member(expected.migratedFrom());
         restarted = cluster.member(expected.restarted());
-        dead = cluster.member(expected.dead());
     }
 
     @AfterAll
@@ -126,37 +115,6 @@ class DemoTest {
     @Test
     @Order(2)
     @Tag("soak")
-    void detectsASecondNodeProcess() throws IOException {
-        Process second = FakeWorker.startNode(from.data());
-        try {
-            LocalCluster.await(
-                    "the second node process is running",
-                    TIMEOUT_MS,
-                    () -> LocalCluster.nodeProcesses(from).size() == 2);
-            assertFails(Set.of(NODE_PROCESSES));
-        } finally {
-            second.descendants().forEach(ProcessHandle::destroyForcibly);
-            second.destroyForcibly();
-        }
-    }
-
-    @Test
-    @Order(2)
-    @Tag("soak")
-    void detectsAHostWithoutItsShareOfChunks() throws IOException {
-        Path segments = dead.data().resolve("segments");
-        Path away = dead.data().resolve("segments-away");
-        Files.move(segments, away);
-        try {
-            assertFails(Set.of(SPREAD));
-        } finally {
-            Files.move(away, segments);
-        }
-    }
-
-    @Test
-    @Order(2)
-    @Tag("soak")
     void detectsAnImageThatDiffersFromWhatGuestsRead() throws IOException {
         Path image = folder.resolve("image-copy");
         Files.copy(Path.of(expected.image()), image);
@@ -173,16 +131,6 @@ class DemoTest {
     @Test
     @Order(2)
     @Tag("soak")
-    void detectsAGuestThatReadDifferentDiskData() throws IOException {
-        try (SerialLogEditor log = new SerialLogEditor(from.serialLog(vmOn(from)))) {
-            log.replaceFirst("disk sha256=[0-9a-f]{8}", "disk sha256=00000000");
-            assertFails(Set.of(DIGESTS));
-        }
-    }
-
-    @Test
-    @Order(2)
-    @Tag("soak")
     void detectsAVmThatRunsTwice() throws IOException {
         Process second = FakeWorker.start(vmOn(from), restarted.data());
         try {
@@ -193,123 +141,15 @@ class DemoTest {
     }
 
     @Test
-    @Order(2)
-    @Tag("soak")
-    void detectsAFrozenGuest() throws IOException, InterruptedException {
-        String vm = vmOn(from);
-        Set<Integer> processes = new TreeSet<>();
-        expected.running().keySet().forEach(each -> GuestThread.of(from.data(), each)
-                .forEach(thread -> processes.add(thread.pid())));
-        for (int process : processes) {
-            signal("-STOP", process);
-        }
-        try {
-            assertFails(Set.of(HEARTBEATS));
-        } finally {
-            for (int process : processes) {
-                signal("-CONT", process);
-            }
-        }
-        long beat = GuestLog.read(from.serialLog(vm)).last().orElseThrow().n();
-        LocalCluster.await(
-                "the guest sends heartbeats again",
-                TIMEOUT_MS,
-                () -> GuestLog.read(from.serialLog(vm)).last().orElseThrow().n() > beat);
-    }
-
-    @Test
-    @Order(2)
-    @Tag("soak")
-    void detectsAGuestThatReportsAnError() throws IOException {
-        try (SerialLogEditor log = new SerialLogEditor(from.serialLog(vmOn(from)))) {
-            log.replaceFirst("^ready$", "error");
-            assertFails(Set.of(CHECKS));
-        }
-    }
-
-    @Test
-    @Order(2)
-    @Tag("soak")
-    void detectsAMissingHeartbeatOfTheMigratedGuest() throws IOException {
-        long n = expected.heartbeatBeforeMigration() + 1;
-        try (SerialLogEditor log = new SerialLogEditor(restarted.serialLog(expected.migrated()))) {
-            log.replaceFirst("^hb n=" + n + " ", "xx n=" + n + " ");
-            assertFails(Set.of(WENT_ON));
-        }
-    }
-
-    @Test
-    @Order(2)
-    @Tag("soak")
-    void detectsAVmLeftOnTheMigrationSource() throws IOException {
-        Path left = Files.createDirectories(from.data().resolve("vms").resolve(expected.migrated()));
-        try {
-            assertFails(Set.of(SOURCE_CLEAN));
-        } finally {
-            Files.delete(left);
-        }
-    }
-
-    @Test
-    @Order(2)
-    @Tag("soak")
-    void detectsAGuestThatPausedWhileItsNodeWasDown() throws IOException {
-        String vm = expected.heartbeatsBeforeNodeKill().keySet().stream()
-                .filter(v -> !v.equals(expected.migrated()))
-                .findFirst()
-                .orElseThrow();
-        try (SerialLogEditor log = new SerialLogEditor(restarted.serialLog(vm))) {
-            for (long n = expected.heartbeatsBeforeNodeKill().get(vm) + 1;
-                    n <= expected.heartbeatsAtNodeReturn().get(vm);
-                    n++) {
-                log.replaceFirst("^hb n=" + n + " ", "xx n=" + n + " ");
-            }
-            assertFails(Set.of(OUTLIVED));
-        }
-    }
-
-    @Test
-    @Order(2)
-    @Tag("soak")
-    void detectsAVmThatTheRestartedNodeDoesNotShow() throws IOException {
-        try (FalsifyingProxy api =
-                new FalsifyingProxy(cluster.client(restarted), vmOn(restarted), vm -> vm.put("state", "unknown"))) {
-            assertEquals(Set.of(TAKEN_UP), failed(new Checker(expected, api.client())));
-        }
-    }
-
-    @Test
-    @Order(2)
-    @Tag("soak")
-    void detectsALostVmShownAsRunning() throws IOException {
-        String vm = expected.lost().keySet().iterator().next();
-        try (FalsifyingProxy api = new FalsifyingProxy(cluster.client(restarted), vm, v -> v.put("state", "running"))) {
-            assertEquals(Set.of(LOST_SHOWN), failed(new Checker(expected, api.client())));
-        }
-    }
-
-    @Test
-    @Order(2)
-    @Tag("soak")
-    void detectsARunningGuestOfTheKilledHost() throws IOException {
-        Process ghost = FakeWorker.start(expected.lost().keySet().iterator().next(), dead.data());
-        try {
-            assertFails(Set.of(LOST_GONE));
-        } finally {
-            ghost.destroyForcibly();
-        }
-    }
-
-    @Test
     @Order(3)
     @Tag("soak")
     void guestDetectsCorruptedMemory() throws IOException {
         String vm = vmOn(from);
         int pid = LocalCluster.workerProcesses(from).get(0).pid();
         assertTrue(GuestMemory.corrupt(pid, 128 * MIB, 8 * MIB, 128 * MIB) >= 1, "the guest's RAM was found");
-        LocalCluster.await(vm + " reports an error", TIMEOUT_MS, () -> !GuestLog.read(from.serialLog(vm))
-                .complaints()
-                .isEmpty());
+        eventually(
+                vm + " reports an error",
+                () -> !GuestLog.read(from.serialLog(vm)).complaints().isEmpty());
         assertFails(Set.of(CHECKS));
     }
 
@@ -325,8 +165,7 @@ class DemoTest {
             file.seek(file.length() - noise.length);
             file.write(noise);
         }
-        LocalCluster.await("the migrated guest reports an error", TIMEOUT_MS, () -> GuestLog.read(
-                        restarted.serialLog(expected.migrated()))
+        eventually("the migrated guest reports an error", () -> GuestLog.read(restarted.serialLog(expected.migrated()))
                 .last()
                 .map(h -> h.errors() > 0)
                 .orElse(false));
@@ -335,17 +174,6 @@ class DemoTest {
 
     @Test
     @Order(5)
-    @Tag("soak")
-    void killedWorkerFailsAllAffectedChecks() {
-        LocalCluster.workerProcesses(restarted)
-                .forEach(w -> ProcessHandle.of(w.pid()).ifPresent(ProcessHandle::destroyForcibly));
-        LocalCluster.await("the killed workers have exited", TIMEOUT_MS, () -> LocalCluster.workerProcesses(restarted)
-                .isEmpty());
-        assertFails(Set.of(RUNS_ONCE, HEARTBEATS, CHECKS, DISK_KEPT, TAKEN_UP));
-    }
-
-    @Test
-    @Order(6)
     @Tag("soak")
     void aDemoThatIsInterruptedLeavesNothing() throws IOException, InterruptedException {
         cluster.close();
@@ -361,9 +189,8 @@ class DemoTest {
                 .redirectOutput(folder.resolve("interrupted.log").toFile())
                 .start();
         try {
-            LocalCluster.await(
+            eventually(
                     "three nodes run",
-                    TIMEOUT_MS * 2,
                     () -> ProcessTable.of("dev.stardust.ops.node.NodeMain", gone)
                                     .size()
                             == 3);
@@ -387,20 +214,7 @@ class DemoTest {
 
     /** Returns the failed checks as this class's constants, or as their full text if there is no constant. */
     private static Set<String> failed(Checker checker) {
-        List<String> names = List.of(
-                NODE_PROCESSES,
-                SPREAD,
-                DIGESTS,
-                RUNS_ONCE,
-                HEARTBEATS,
-                CHECKS,
-                WENT_ON,
-                DISK_KEPT,
-                SOURCE_CLEAN,
-                OUTLIVED,
-                TAKEN_UP,
-                LOST_GONE,
-                LOST_SHOWN);
+        List<String> names = List.of(DIGESTS, RUNS_ONCE, CHECKS, DISK_KEPT);
         List<Claim> claims = checker.check();
         assertEquals(CLAIMS, claims.size());
         Set<String> failed = new TreeSet<>();

@@ -1,5 +1,6 @@
 package dev.stardust.chaos;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -28,7 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Boots a VM with every kind of device from an ISO file, on two confined nodes in network namespaces. The tests run in
- * order and follow its network through a node restart, a migration and its removal.
+ * order and follow its network through a migration and its removal.
  */
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class DevicesTest {
@@ -124,7 +125,7 @@ class DevicesTest {
 
     private static void awaitBeats(Member host) {
         long before = beats(host);
-        LocalCluster.await("the guest sends heartbeats on " + host.name(), TIMEOUT_MS, () -> beats(host) > before + 3);
+        eventually("the guest sends heartbeats on " + host.name(), () -> beats(host) > before + 3);
     }
 
     private static long beats(Member host) {
@@ -194,33 +195,17 @@ class DevicesTest {
     }
 
     @Test
-    @Order(6)
-    @Tag("soak")
-    void aRestartedNodeKeepsTheNetworkOfARunningVm() throws IOException, InterruptedException {
-        if (Files.notExists(member(0).vmFolder(VM))) {
-            bootIso(); // 'soak tests' runs only the tagged steps.
-        }
-        LocalCluster.killNode(member(0));
-        nodes.start(member(0));
-        nodes.awaitState(member(0), "member", TIMEOUT_MS);
-        awaitBeats(member(0));
-        assertEquals(1, networks(first));
-    }
-
-    @Test
     @Order(7)
     void migrationMovesDevicesAndNetwork() throws IOException, InterruptedException {
         String addresses = addresses(member(0));
-        LocalCluster.await("the restarted node reports the VM as running", TIMEOUT_MS, () -> nodes.client(member(0))
-                .get("/vms/" + VM)
-                .path("state")
-                .asText()
-                .equals("running"));
+        eventually(() -> assertEquals(
+                "running",
+                nodes.client(member(0)).get("/vms/" + VM).path("state").asText()));
         cli.run("migrate", VM, "--to", "node-2").ok();
         awaitBeats(member(1));
         assertEquals(1, networks(second));
         assertEquals(addresses, addresses(member(1)));
-        LocalCluster.await("the VM's network is removed from node-1", TIMEOUT_MS, () -> networks(first) == 0);
+        eventually("the VM's network is removed from node-1", () -> networks(first) == 0);
     }
 
     /** Returns the MAC and IP address that the node has recorded. */

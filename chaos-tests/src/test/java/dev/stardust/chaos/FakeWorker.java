@@ -2,7 +2,6 @@ package dev.stardust.chaos;
 
 import java.io.IOException;
 import java.nio.file.Path;
-import java.util.List;
 
 /**
  * A process that looks in {@code /proc} like a worker with the vCPU of a VM: its command line has the worker's main
@@ -44,12 +43,5 @@ final class FakeWorker {
             throw new IllegalStateException("the look-alike did not start");
         }
         return process;
-    }
-
-    /** Starts a process that looks like a second node process of a host. */
-    static Process startNode(Path data) throws IOException {
-        return new ProcessBuilder(
-                        List.of("sh", "-c", "sleep 300; :", "dev.stardust.ops.node.NodeMain", data.toString()))
-                .start();
     }
 }

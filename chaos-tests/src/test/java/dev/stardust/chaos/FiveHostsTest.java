@@ -1,5 +1,6 @@
 package dev.stardust.chaos;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -182,18 +183,23 @@ class FiveHostsTest {
                 3, planned.out().lines().filter(line -> line.contains(" new ")).count(), planned::toString);
         assertEquals("by-id\nby-name\n", at(2).run("ps", "-q").ok().out());
         at(2).run("deploy", "--detach", file.toString()).ok();
-        LocalCluster.await("all five VMs are running", TIMEOUT_MS, () -> {
-            int running = 0;
-            for (JsonNode vm : nodes.client(nodes.member("h1")).get("/vms")) {
-                running += vm.path("state").asText().equals("running") ? 1 : 0;
-            }
-            return running == 5;
-        });
+        eventually(() -> assertEquals(
+                5,
+                nodes.client(nodes.member("h1"))
+                        .get("/vms")
+                        .valueStream()
+                        .filter(vm -> vm.path("state").asText().equals("running"))
+                        .count()));
         at(3).run("rm", "--force", "m-1", "m-2", "m-3").ok();
 
         // Deploy the same file again, then one with fewer VMs, each through a different host.
         at(4).run("deploy", file.toString()).ok();
         Files.writeString(file, "name: many\nvms: [{name: m, count: 2, memory: 32MiB}]\n");
+        Answer kept = at(1).run("deploy", file.toString()).ok();
+        assertTrue(kept.err().contains("m-3 is no longer in the file and is left unchanged"), kept::toString);
+        assertEquals(
+                "running",
+                nodes.client(nodes.member("h1")).get("/vms/m-3").path("state").asText());
         at(1).run("deploy", "--prune", file.toString()).ok();
         Answer stopped = at(2).run("ps", "-q", "--filter", "state=stopped").ok();
         assertEquals("m-3\n", stopped.out());
@@ -215,7 +221,7 @@ class FiveHostsTest {
         Member fourth = nodes.member("h4");
         LocalCluster.nodeProcesses(fourth)
                 .forEach(p -> ProcessHandle.of(p.pid()).ifPresent(ProcessHandle::destroy));
-        LocalCluster.await("the node process of h4 has exited", TIMEOUT_MS, () -> LocalCluster.nodeProcesses(fourth)
+        eventually("the node process of h4 has exited", () -> LocalCluster.nodeProcesses(fourth)
                 .isEmpty());
         assertEquals("stopped", host("h4").path("state").asText());
         String ps = at(1).run("ps").ok().out();
@@ -226,18 +232,9 @@ class FiveHostsTest {
         nodes.start(fourth);
         nodes.awaitState(fourth, "member", TIMEOUT_MS);
         assertEquals("alive", host("h4").path("state").asText());
-        LocalCluster.await("h4 reports VM by-id as running", TIMEOUT_MS, () -> nodes.client(fourth)
-                .get("/vms/by-id")
-                .path("state")
-                .asText()
-                .equals("running"));
+        eventually(() -> assertEquals(
+                "running", nodes.client(fourth).get("/vms/by-id").path("state").asText()));
         LocalCluster.killNode(fourth);
-        LocalCluster.await("h4 is shown as dead", TIMEOUT_MS, () -> {
-            try {
-                return host("h4").path("state").asText().equals("dead");
-            } catch (IOException | InterruptedException e) {
-                throw new IllegalStateException(e);
-            }
-        });
+        eventually(() -> assertEquals("dead", host("h4").path("state").asText()));
     }
 }

@@ -1,5 +1,6 @@
 package dev.stardust.chaos;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -72,9 +73,8 @@ class GuestCommandsTest {
         Path socket = host.vmFolder("web").resolve("agent.sock");
         Files.deleteIfExists(socket); // QEMU has created its own socket at that path.
         startAgent(program, socket);
-        LocalCluster.await(
+        eventually(
                 "VM web is ready",
-                TIMEOUT_MS,
                 () -> nodes.client(asked).get("/vms/web").path("ready").asBoolean());
     }
 
@@ -83,7 +83,7 @@ class GuestCommandsTest {
                 .redirectErrorStream(true)
                 .redirectOutput(folder.resolve("agent.log").toFile())
                 .start();
-        LocalCluster.await("the agent listens", TIMEOUT_MS, () -> ListeningSockets.has(socket));
+        eventually("the agent listens", () -> ListeningSockets.has(socket));
     }
 
     @AfterAll
@@ -165,8 +165,7 @@ class GuestCommandsTest {
                         "trap 'echo caught; exit 3' INT; echo up; while :; do sleep 0.1; done"),
                 Path.of("/dev/null"),
                 output);
-        LocalCluster.await(
-                "the command has printed 'up'", TIMEOUT_MS, () -> read(output).contains("up"));
+        eventually("the command has printed 'up'", () -> read(output).contains("up"));
         External.run(10, List.of("kill", "-INT", Long.toString(trap.pid())));
         assertTrue(trap.waitFor(TIMEOUT_MS, TimeUnit.MILLISECONDS));
         assertEquals(3, trap.exitValue());
@@ -183,8 +182,7 @@ class GuestCommandsTest {
         Path output = folder.resolve("deaf");
         String deaf = "trap '' TERM; echo up; while :; do sleep 1; done";
         Process exec = start(List.of("exec", "-it", "web", "sh", "-c", deaf), Path.of("/dev/null"), output);
-        LocalCluster.await(
-                "the command has printed 'up'", TIMEOUT_MS, () -> read(output).contains("up"));
+        eventually("the command has printed 'up'", () -> read(output).contains("up"));
         exec.destroy();
         assertTrue(exec.waitFor(TIMEOUT_MS, TimeUnit.MILLISECONDS));
         assertEquals(143, exec.exitValue());

@@ -1,5 +1,6 @@
 package dev.stardust.chaos;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -42,12 +43,12 @@ class HostRemovalTest {
             operator.out("node rm node-3");
             operator.out("drain node-2 --watch");
             operator.at("node-2").out("node leave");
-            LocalCluster.await("node-2 has exited", LIMIT_MS, () -> LocalCluster.nodeProcesses(nodes.member("node-2"))
+            eventually("node-2 has exited", () -> LocalCluster.nodeProcesses(nodes.member("node-2"))
                     .isEmpty());
             assertEquals("node-1\n", operator.out("node ls -q"));
             assertEquals("running", operator.of("web", "state"));
             cluster.run("new", operator.at(), 32, GUEST);
-            LocalCluster.await("the new guest has read its disk", LIMIT_MS, () -> GuestLog.read(
+            eventually("the new guest has read its disk", () -> GuestLog.read(
                             operator.at().serialLog("new"))
                     .diskSha256()
                     .isPresent());
@@ -101,14 +102,10 @@ class HostRemovalTest {
             assertEquals(0, singleCopies(last));
 
             LocalCluster.killHost(first);
-            LocalCluster.await(
+            eventually(
                     "node-1 is no longer counted as alive",
-                    LIMIT_MS,
                     () -> nodes.client(last).get("/cluster").path("alive").asInt() == 3);
-            LocalCluster.await(
-                    "chunks that lost a copy on node-1 are counted as single copies",
-                    LIMIT_MS,
-                    () -> singleCopies(last) > 0);
+            eventually("chunks that lost a copy on node-1 are counted as single copies", () -> singleCopies(last) > 0);
             cli.run("node", "rm", "node-1").refused(4, "VM idle", "--force");
             assertEquals(
                     "node-1\nlost: VM idle\n",
@@ -121,23 +118,18 @@ class HostRemovalTest {
             for (Member leaving : List.of(second, third)) {
                 cli.run("drain", leaving.name(), "--watch").ok();
                 Cli.of(nodes, leaving).run("node", "leave").ok();
-                LocalCluster.await(
-                        "the node of " + leaving.name() + " has exited",
-                        LIMIT_MS,
-                        () -> LocalCluster.nodeProcesses(leaving).isEmpty());
+                eventually("the node of " + leaving.name() + " has exited", () -> LocalCluster.nodeProcesses(leaving)
+                        .isEmpty());
             }
-            LocalCluster.await("node-4, the former listener, is the leader", LIMIT_MS, () -> nodes.client(last)
-                    .get("/cluster")
-                    .path("leader")
-                    .asText()
-                    .equals("node-4"));
+            eventually(() -> assertEquals(
+                    "node-4", nodes.client(last).get("/cluster").path("leader").asText()));
             assertEquals(6, nodes.start(second).waitFor());
             cli.run("run", "--name", "new", "--memory", "32MiB", "--image", "unread", "--args", GUEST)
                     .ok();
             assertEquals("node-4\n", cli.run("node", "ls", "-q").ok().out());
-            LocalCluster.await("the new guest has read its disk", LIMIT_MS, () -> GuestLog.read(last.serialLog("new"))
-                    .diskSha256()
-                    .isPresent());
+            eventually(
+                    "the new guest has read its disk",
+                    () -> GuestLog.read(last.serialLog("new")).diskSha256().isPresent());
             assertEquals(
                     HexFormat.of()
                             .formatHex(MessageDigest.getInstance("SHA-256").digest(unread)),
@@ -207,9 +199,8 @@ class HostRemovalTest {
     }
 
     private void awaitCopies(Member asked) {
-        LocalCluster.await(
+        eventually(
                 "all chunks are replicated",
-                LIMIT_MS,
                 () -> nodes.client(asked).get("/cluster").required("copying").isEmpty());
     }
 

@@ -1,14 +1,15 @@
 package dev.stardust.chaos;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.fault.TestCluster;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -27,7 +28,7 @@ class LongMigrationTest {
             Cli.of(cluster.nodes(), target)
                     .run("run", "--name", "slow", "--memory", "704MiB", "--host", "node-1", "--args", guest)
                     .ok();
-            LocalCluster.await("the guest has filled its memory", 5 * Operator.LIMIT_MS, () -> GuestLog.read(
+            eventually(Duration.ofMinutes(10), "the guest has filled its memory", () -> GuestLog.read(
                             cluster.members().get(0).serialLog("slow"))
                     .last()
                     .isPresent());
@@ -37,8 +38,7 @@ class LongMigrationTest {
             assertTrue(result.findPath("totalMs").asLong() > 600_000, result::toString);
             long beat =
                     GuestLog.read(target.serialLog("slow")).last().orElseThrow().n();
-            LocalCluster.await("the guest continues without errors", Operator.LIMIT_MS, () -> GuestLog.read(
-                            target.serialLog("slow"))
+            eventually("the guest continues without errors", () -> GuestLog.read(target.serialLog("slow"))
                     .last()
                     .filter(last -> last.n() > beat + 2 && last.errors() == 0)
                     .isPresent());

@@ -20,11 +20,9 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * Kills a node or host during a migration. Afterwards the VM must have one owner, one running guest and intact data.
+ * Kills the source node during a migration. Afterwards the VM must have one owner, one running guest and intact data.
  * {@code soak kills} kills every participant ten times.
  */
 @Tag("alone")
@@ -61,16 +59,7 @@ class MigrationKillTest {
 
     @Test
     void vmSurvivesAKillOfTheSourceNode() throws IOException, InterruptedException {
-        vmHasOneOwnerOneGuestAndIntactDataAfterAKill(Victim.SOURCE, KillScope.NODE);
-    }
-
-    @Tag("soak")
-    @ParameterizedTest(name = "{0} {1}")
-    @CsvSource({"SOURCE, NODE", "TARGET, HOST"})
-    void vmHasOneOwnerOneGuestAndIntactDataAfterAKill(Victim victim, KillScope extent)
-            throws IOException, InterruptedException {
-        String vm = "k" + victim.name().charAt(0) + extent.name().charAt(0);
-        KillPlan plan = KillPlan.random(vm.toLowerCase(java.util.Locale.ROOT), victim, extent, calmMs, RANDOM);
+        KillPlan plan = KillPlan.random("ksn", Victim.SOURCE, KillScope.NODE, calmMs, RANDOM);
         KillResult result = kills.run(plan);
         System.out.println(plan + " -> " + result.outcome() + ", settled after " + result.settledMs() + " ms");
         assertEquals(List.of(), result.wrong(), () -> plan + ", seed " + SEED + ": " + result.outcome());

@@ -1,5 +1,6 @@
 package dev.stardust.chaos;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -43,7 +44,6 @@ class OperationPairsTest {
     private static final String VM = "pair";
     private static final String FIRST_SNAPSHOT = "first";
     private static final int HEARTBEAT_MS = 50;
-    private static final int SETTLE_MS = 30_000;
 
     /** Commands that involve the scheduler as well as a host have more ways to race, so they are chosen more often. */
     private static final List<Command> COMMANDS = Stream.concat(
@@ -204,7 +204,7 @@ class OperationPairsTest {
         cluster.nodes().awaitState(host, "member", Operator.LIMIT_MS);
         for (Member member : cluster.members()) {
             Operator there = user.at(member.name());
-            LocalCluster.await(member.name() + " reports the VM and both hosts", Operator.LIMIT_MS, () -> {
+            eventually(member.name() + " reports the VM and both hosts", () -> {
                 return there.get("/nodes").findValuesAsText("state").equals(List.of("alive", "alive"))
                         && there.of(VM, "state").equals(state);
             });
@@ -290,10 +290,8 @@ class OperationPairsTest {
         if (!hasMachine) {
             awaitNone("processes", () -> processes(host));
         } else if (vm.path("hypervisor").asText().startsWith("qemu")) {
-            LocalCluster.await(
-                    "the VM has exactly one QEMU process",
-                    SETTLE_MS,
-                    () -> processes(host).count() == 1);
+            eventually(
+                    "the VM has exactly one QEMU process", () -> processes(host).count() == 1);
         }
         Path sleepImage = DataLayout.records(host.data()).resolve(VM).resolve("sleep");
         if (phase == Phase.SLEEPING) {
@@ -367,9 +365,8 @@ class OperationPairsTest {
     private long assertGuestRuns() {
         Path log = host().serialLog(VM);
         int before = GuestLog.read(log).heartbeats().size();
-        LocalCluster.await(
+        eventually(
                 "the guest sends heartbeats",
-                SETTLE_MS,
                 () -> GuestLog.read(log).heartbeats().size() > before + 2);
         GuestLog guest = GuestLog.read(log);
         assertEquals(
@@ -395,13 +392,7 @@ class OperationPairsTest {
     }
 
     private static void awaitNone(String what, Supplier<Stream<?>> found) {
-        LocalCluster.await("there are no " + what, SETTLE_MS, () -> {
-            List<?> left = found.get().toList();
-            if (!left.isEmpty()) {
-                throw new IllegalStateException(left.toString());
-            }
-            return true;
-        });
+        eventually(() -> assertEquals(List.of(), found.get().toList(), what));
     }
 
     /** Returns the files and processes that a host may have only while the VM is there. */

@@ -1,12 +1,16 @@
 package dev.stardust.chaos;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import dev.stardust.ops.demo.ProcessTable;
+import dev.stardust.ops.node.PendingWork;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
@@ -16,6 +20,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Set;
 
 /** Acts as the operator of a local cluster: runs commands against one node and waits for their effects. */
 public record Operator(LocalCluster nodes, Member at) {
@@ -27,9 +32,13 @@ public record Operator(LocalCluster nodes, Member at) {
         return new Operator(nodes, nodes.member(name));
     }
 
+    public Cli cli() {
+        return Cli.of(nodes, at);
+    }
+
     /** Runs a command whose arguments contain no spaces. */
     public Cli.Answer type(String line) throws Exception {
-        return Cli.of(nodes, at).run(line.split(" ", -1));
+        return cli().run(line.split(" ", -1));
     }
 
     /** Runs a command that must succeed, and returns its output. */
@@ -44,7 +53,7 @@ public record Operator(LocalCluster nodes, Member at) {
 
     /** Runs a script in a guest and returns its output. */
     public String shell(String vm, String script) throws Exception {
-        return Cli.of(nodes, at).run("exec", vm, "sh", "-c", script).ok().out();
+        return cli().run("exec", vm, "sh", "-c", script).ok().out();
     }
 
     public JsonNode get(String path) {
@@ -78,18 +87,45 @@ public record Operator(LocalCluster nodes, Member at) {
         return get("/vms/" + vm).path(field).asText();
     }
 
-    /** Waits until a field of an API response contains the given text. */
+    /** Waits until a field of an API response contains the given text. An empty field stands for the whole response. */
     public void await(String path, String field, String part) {
-        LocalCluster.await(
-                (field.isEmpty() ? "" : "the field " + field + " of ") + path + " contains '" + part + "'",
-                LIMIT_MS,
-                () -> {
-                    JsonNode told = get(path);
-                    if (!(field.isEmpty() ? told.toString() : told.path(field).asText()).contains(part)) {
-                        throw new IllegalStateException(told.toString());
-                    }
-                    return true;
-                });
+        eventually(() -> {
+            JsonNode response = get(path);
+            String value =
+                    field.isEmpty() ? response.toString() : response.path(field).asText();
+            assertTrue(value.contains(part), () -> path + " has no '" + part + "' in '" + field + "': " + response);
+        });
+    }
+
+    /**
+     * Waits until the cluster has no pending work, and the view of every live node is current. A test can then assert once,
+     * also that something has not happened.
+     */
+    public void settle() {
+        eventually(() -> {
+            List<ApiClient> living = get("/nodes")
+                    .valueStream()
+                    .filter(host -> !Set.of("dead", "stopped")
+                            .contains(host.path("state").asText()))
+                    .map(host -> nodes.client(nodes.member(host.path("name").asText())))
+                    .toList();
+            assertEquals(List.of(), PendingWork.of(living));
+        });
+    }
+
+    /** Removes all deployments, VMs and volumes, so that the next test can use the cluster. */
+    public void removeEverything() throws Exception {
+        settle();
+        removeAll("deployment ls -q", "deployment rm --force ");
+        removeAll("ps -a -q", "rm --force ");
+        removeAll("volume ls -q", "volume rm ");
+        settle();
+    }
+
+    private void removeAll(String list, String remove) throws Exception {
+        for (String name : out(list).lines().toList()) {
+            out(remove + name);
+        }
     }
 
     /** Waits until the VM would fail over if its host died. */
@@ -100,7 +136,7 @@ public record Operator(LocalCluster nodes, Member at) {
     /** Stops a node as its service does, and leaves its workers running. */
     public static void stopNode(Member host) throws Exception {
         signal("TERM", LocalCluster.nodeProcesses(host));
-        LocalCluster.await(host.name() + " has exited", LIMIT_MS, () -> LocalCluster.nodeProcesses(host)
+        eventually(host.name() + " has exited", () -> LocalCluster.nodeProcesses(host)
                 .isEmpty());
     }
 
@@ -121,7 +157,7 @@ public record Operator(LocalCluster nodes, Member at) {
     public void assertGuestRuns(String vm, String host) {
         Path log = nodes.member(host).serialLog(vm);
         long before = GuestLog.read(log).last().map(GuestLog.Heartbeat::n).orElse(0L);
-        LocalCluster.await(vm + " sends heartbeats on " + host, 60_000, () -> GuestLog.read(log)
+        eventually(vm + " sends heartbeats on " + host, () -> GuestLog.read(log)
                 .last()
                 .filter(beat -> beat.n() > before + 1)
                 .isPresent());

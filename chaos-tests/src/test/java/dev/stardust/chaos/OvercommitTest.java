@@ -1,5 +1,6 @@
 package dev.stardust.chaos;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -13,7 +14,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.function.BooleanSupplier;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -55,11 +55,12 @@ class OvercommitTest {
         for (JsonNode vm : operator.get("/vms")) {
             operator.out("rm --force " + vm.path("name").asText());
         }
-        await(
+        eventually(
                 "the host has reported its free memory",
                 () -> operator.get("/nodes").get(0).path("freeMib").asInt() > NODE_MIB * 0.8);
         operator.out("cluster set overcommit off");
-        await("the host accepts VMs", () -> !operator.get("/nodes").toString().contains("short of memory"));
+        eventually(
+                "the host accepts VMs", () -> !operator.get("/nodes").toString().contains("short of memory"));
     }
 
     private static String vm(String name, int memoryMib, String options, String more) {
@@ -74,10 +75,6 @@ class OvercommitTest {
         return GuestLog.read(operator.at().serialLog(vm));
     }
 
-    private static void await(String what, BooleanSupplier condition) {
-        LocalCluster.await(what, Operator.LIMIT_MS, condition);
-    }
-
     @Test
     void vmsArePlacedByTheMemoryThatStatsShows() throws Exception {
         String[] vms = {vm("a", 256, "fill_mib=40", ""), vm("b", 256, "fill_mib=40", "hypervisor: qemu")};
@@ -85,7 +82,7 @@ class OvercommitTest {
         operator.out("cluster set overcommit on");
         deploy(vm("huge", 512, "", "")).refused(REFUSED, "give the VM less memory");
         deploy(vms).ok();
-        await("the guests have filled their memory", () -> log("a").ready() && log("b").ready());
+        eventually("the guests have filled their memory", () -> log("a").ready() && log("b").ready());
 
         JsonNode stats = operator.type("stats --no-stream -o json").json();
         assertEquals(List.of("a", "b"), stats.findValuesAsText("name"));
@@ -134,7 +131,8 @@ class OvercommitTest {
         vms.stream()
                 .collect(Collectors.toMap(vm -> vm, OvercommitTest::checkedPages))
                 .forEach((vm, before) -> {
-                    await(vm + " has verified its memory", () -> runs(vm) && checkedPages(vm) > before + mib * 256L);
+                    eventually(
+                            vm + " has verified its memory", () -> runs(vm) && checkedPages(vm) > before + mib * 256L);
                     assertEquals(List.of(), log(vm).complaints());
                 });
     }
@@ -173,7 +171,7 @@ class OvercommitTest {
                             vm("c", 64, options, "isolation: strict"))
                     .ok();
             for (String vm : List.of("a", "b")) {
-                await(
+                eventually(
                         "the pages of " + vm + " are merged",
                         () -> mib(vm, "sharedBytes") >= 40 && mib(vm, "privateBytes") < 40);
                 assertIntact(List.of(vm), 49);
@@ -198,7 +196,8 @@ class OvercommitTest {
                         .toArray(String[]::new))
                 .ok();
 
-        await("all guests are filled and run again", () -> names.stream().allMatch(vm -> runs(vm) && log(vm).ready()));
+        eventually("all guests are filled and run again", () -> names.stream()
+                .allMatch(vm -> runs(vm) && log(vm).ready()));
         assertIntact(names, fillMib + 1);
         assertTrue(operator.get("/stats/memory").findValues("privateBytes").stream()
                         .mapToLong(JsonNode::asLong)

@@ -1,5 +1,6 @@
 package dev.stardust.chaos;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -82,13 +83,7 @@ class RegistryTest {
                 .redirectErrorStream(true)
                 .redirectOutput(folder.resolve("registry.log").toFile())
                 .start();
-        LocalCluster.await("the image registry accepts connections", TIMEOUT_MS, () -> {
-            try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), Integer.parseInt(host.split(":")[1]))) {
-                return socket.isConnected();
-            } catch (IOException e) {
-                return false;
-            }
-        });
+        eventually(() -> new Socket(InetAddress.getLoopbackAddress(), Integer.parseInt(host.split(":")[1])).close());
     }
 
     @AfterAll

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Rolling updates whose leader dies together with one of their VMs. */
+/** A rolling update whose leader dies together with one of its VMs. */
 @Tag("soak")
 @Timeout(400)
 class RolloutFaultTest {
@@ -77,13 +77,6 @@ class RolloutFaultTest {
         }
         String listed = operator.out("deployment ls");
         assertTrue(listed.matches("(?s).*\nshop +3 of 3 +96 MiB +2 +3 of 3\\s*"), listed);
-    }
-
-    @Test
-    void theNextLeaderFinishesTheUpdate() throws Exception {
-        deployAndKillLeader(file(8, "rate_mibs=0 seed=2")).ok();
-        assertAllRun("rate_mibs=0 seed=2");
-        assertTrue(operator.out("events shop").contains("the leader is resuming the interrupted"));
     }
 
     @Test

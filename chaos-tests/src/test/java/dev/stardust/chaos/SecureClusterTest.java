@@ -1,5 +1,6 @@
 package dev.stardust.chaos;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -156,9 +157,8 @@ class SecureClusterTest {
 
             // From here on, each restart loses the quorum.
             Operator.signal("TERM", LocalCluster.nodeProcesses(second));
-            LocalCluster.await(
-                    "the node process of node-2 has exited", Operator.LIMIT_MS, () -> LocalCluster.nodeProcesses(second)
-                            .isEmpty());
+            eventually("the node process of node-2 has exited", () -> LocalCluster.nodeProcesses(second)
+                    .isEmpty());
             assertEquals(
                     "hosts using TLS: node-1, node-3\nnode-2 did not respond: start its node, then run"
                             + " 'stardust cluster secure' again\n",

@@ -1,5 +1,6 @@
 package dev.stardust.chaos;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.stardust.ops.demo.LocalCluster;
@@ -35,10 +36,7 @@ class SleepFailoverTest {
             nodes.awaitState(old, "member", Operator.LIMIT_MS);
             new Operator(nodes, old).out("wake idle");
             assertEquals("2", user.of("idle", "epoch"));
-            LocalCluster.await(
-                    "the old host has given up its copy",
-                    Operator.LIMIT_MS,
-                    () -> Files.notExists(old.vmFolder("idle")));
+            eventually("the old host has given up its copy", () -> Files.notExists(old.vmFolder("idle")));
         }
     }
 }

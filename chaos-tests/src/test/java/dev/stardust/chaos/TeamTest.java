@@ -1,5 +1,6 @@
 package dev.stardust.chaos;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -70,10 +71,7 @@ class TeamTest {
             join(third, once).refused(6, "used up");
             Clusters.Token replayed =
                     new Clusters.Token(once, keyOf(second.at().data()).fingerprint());
-            LocalCluster.await(
-                    "the spent token is refused for the key that has used it",
-                    Operator.LIMIT_MS,
-                    () -> isRefused(replayed));
+            eventually("the spent token is refused for the key that has used it", () -> isRefused(replayed));
             join(third, admin.out("cluster token --uses 2").strip()).ok();
             cluster.run("web", second.at(), 32, GUEST);
 
@@ -84,7 +82,7 @@ class TeamTest {
 
             admin.out("cluster backup " + folder.resolve("backup"));
             admin.out("token revoke ann");
-            ann.run("ps").refused(6, "token ann is revoked");
+            eventually(() -> ann.run("ps").refused(6, "token ann is revoked"));
             Path lost = loseHost(third);
             assertShutOut(lost, second.at());
 
@@ -157,9 +155,9 @@ class TeamTest {
                     Files.readString(admin.at().data().resolve("authority.pem")),
                     Files.readString(third.data().resolve("authority.pem")));
             for (String vm : List.of("web", "db")) {
-                LocalCluster.await(vm + " reports", Operator.LIMIT_MS, () -> GuestLog.read(third.serialLog(vm))
-                        .last()
-                        .isPresent());
+                eventually(
+                        vm + " reports",
+                        () -> GuestLog.read(third.serialLog(vm)).last().isPresent());
                 assertEquals(
                         0,
                         GuestLog.read(third.serialLog(vm)).last().orElseThrow().errors());
@@ -170,7 +168,7 @@ class TeamTest {
     /** Waits for a migration that starts after this call. */
     private static void awaitMove(AtomicInteger moves, Future<?> work) {
         int wanted = moves.get() + 2;
-        LocalCluster.await("a migration", Operator.LIMIT_MS, () -> moves.get() >= wanted || work.isDone());
+        eventually("a migration", () -> moves.get() >= wanted || work.isDone());
     }
 
     private Operator standby(String name) throws IOException {
@@ -195,6 +193,7 @@ class TeamTest {
                 .json();
         Path token = Files.writeString(
                 nodes.folder().resolve(name), "\uFEFF" + created.path("token").asText() + "\r\n");
+        eventually(() -> assertTrue(node.out("token ls -q").lines().anyMatch(name::equals)));
         String address = "127.0.0.1:" + node.at().portBase();
         Cli user = remote();
         user.fed(token, "login", address).refused(6, created.path("fingerprint").asText());
@@ -264,7 +263,7 @@ class TeamTest {
                 RaftConnection member = raftConnection(nodes.member("node-2").data())) {
             assertTrue(lost.responds());
             admin.out("node rm --force node-3");
-            LocalCluster.await("the end of the lost host's connection", Operator.LIMIT_MS, () -> !lost.responds());
+            eventually("the end of the lost host's connection", () -> !lost.responds());
             assertTrue(member.responds());
         }
         assertFalse(admin.out("token rotate").contains("did not respond"));

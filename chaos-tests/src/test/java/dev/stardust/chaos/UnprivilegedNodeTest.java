@@ -1,5 +1,6 @@
 package dev.stardust.chaos;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -46,7 +47,7 @@ class UnprivilegedNodeTest {
 
             cli.run("run", "--name", "web", "--net", "nat:" + FORWARDED + ":80", "--rng", "--args", "hb_ms=200")
                     .ok();
-            LocalCluster.await("the guest sends heartbeats", TIMEOUT_MS, () -> GuestLog.read(node.serialLog("web"))
+            eventually("the guest sends heartbeats", () -> GuestLog.read(node.serialLog("web"))
                     .last()
                     .filter(beat -> beat.n() > 3)
                     .isPresent());

@@ -2,6 +2,7 @@ package dev.stardust.chaos;
 
 import static dev.stardust.chaos.UpkeepTest.IDLE;
 import static dev.stardust.chaos.UpkeepTest.file;
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -13,7 +14,6 @@ import dev.stardust.chaos.jvm.JvmCluster;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import dev.stardust.ops.member.FileWork;
 import java.io.IOException;
@@ -76,7 +76,7 @@ class UpkeepDecisionsTest {
                         .post("/vms/slow/migrate", Map.of("to", "node-2", "mibPerSecond", 1))
                         .path("job")
                         .asText();
-        LocalCluster.await("the migration's first round reports progress", Operator.LIMIT_MS, () -> {
+        eventually("the migration's first round reports progress", () -> {
             JsonNode going = operator.get(job).path("result").path("going");
             return going.path("round").asInt() == 1
                     && going.path("percent").asInt() > 0
@@ -113,7 +113,7 @@ class UpkeepDecisionsTest {
         }
         operator.type("inspect torn").refused(3, "torn");
         Path onTarget = cluster.nodes().member("node-2").vmFolder("torn");
-        LocalCluster.await("the target has no copy", Operator.LIMIT_MS, () -> Files.notExists(onTarget));
+        eventually("the target has no copy", () -> Files.notExists(onTarget));
     }
 
     @Test
@@ -131,7 +131,7 @@ class UpkeepDecisionsTest {
         operator.with("deploy", file("picky", "", picky + ", args: rate_mibs=0 hb_ms=100 disk_kibs=256"))
                 .ok();
         Path before = cluster.nodes().member("node-3").serialLog("picky");
-        LocalCluster.await("picky has written to its disk", Operator.LIMIT_MS, () -> GuestLog.read(before)
+        eventually("picky has written to its disk", () -> GuestLog.read(before)
                 .last()
                 .filter(beat -> beat.diskChecked() > 0)
                 .isPresent());
@@ -151,9 +151,8 @@ class UpkeepDecisionsTest {
             cluster.api().post("/nodes/node-2/labels", Map.of("labels", Map.of("ssd", "yes")));
             Path after = cluster.nodes().member("node-2").serialLog("picky");
             // The log moves with the VM, so it starts with the boot on node-3.
-            LocalCluster.await(
+            eventually(
                     "picky has booted on node-2",
-                    Operator.LIMIT_MS,
                     () -> GuestLog.read(after).diskSha256OfEachBoot().size() == 2);
             assertNotEquals(
                     image,
@@ -161,8 +160,7 @@ class UpkeepDecisionsTest {
                     "the VM's disk writes must move with it");
             assertTrue(operator.out("inspect picky").matches("(?s).*\nrevision +1\nupToDate +true\n.*"));
             assertFalse(operator.out("events picky").contains("(earlier VM)"));
-            LocalCluster.await(
-                    "node-3 has removed its copy of picky", Operator.LIMIT_MS, () -> Files.notExists(before));
+            eventually("node-3 has removed its copy of picky", () -> Files.notExists(before));
         } finally {
             operator.out("node ready node-3");
         }
@@ -193,9 +191,8 @@ class UpkeepDecisionsTest {
         Path inTheWay = Files.createSymbolicLink(
                 Files.createDirectories(target.data().resolve("records")).resolve("kept"), Path.of("missing"));
         operator.type("migrate kept --to node-2").refused(6, "was not moved (ABORTED): target host node-2 ");
-        LocalCluster.await(
+        eventually(
                 "the target has removed the VM's record and directory",
-                Operator.LIMIT_MS,
                 () -> !Files.isSymbolicLink(inTheWay) && Files.notExists(target.vmFolder("kept")));
         Instant before = Instant.now();
         int earlier = operator.out("logs kept").length();
@@ -222,9 +219,9 @@ class UpkeepDecisionsTest {
                                 "name: brief, placement: {prefer: {rack: node-1}}, args: fill_mib=16 rate_mibs=0 random_pct=100 seed=9 disk_read=0 hb_ms=100 run_s=5"))
                 .ok();
         Path log = cluster.nodes().member("node-1").serialLog("brief");
-        LocalCluster.await("the guest has filled its memory", Operator.LIMIT_MS, () -> GuestLog.read(log)
-                .last()
-                .isPresent());
+        eventually(
+                "the guest has filled its memory",
+                () -> GuestLog.read(log).last().isPresent());
         Cli.Answer answer = operator.type("migrate brief --to node-2 --bandwidth 1MiB/s");
         // On a busy machine it may have ended before.
         assertTrue(
@@ -340,9 +337,8 @@ class UpkeepDecisionsTest {
     void pruneFreesRemovedDataAndKeepsWhatVmsAndSnapshotsUse() throws Exception {
         // Hosts replicate chunks some seconds after they join, and garbage collection keeps chunks that are offered
         // while it runs.
-        LocalCluster.await(
+        eventually(
                 "all chunks are replicated",
-                Operator.LIMIT_MS,
                 () -> cluster.api().get("/cluster").required("copying").isEmpty());
         byte[] used = image("used", 1);
         image("unused", 2);
@@ -373,10 +369,7 @@ class UpkeepDecisionsTest {
         operator.out("snapshot rm kept");
         long kept = diskBytes();
         operator.out("cluster set collect-after 1");
-        LocalCluster.await(
-                "automatic garbage collection has freed the space",
-                Operator.LIMIT_MS,
-                () -> kept - diskBytes() >= 1.9 * used.length);
+        eventually("automatic garbage collection has freed the space", () -> kept - diskBytes() >= 1.9 * used.length);
         operator.out("cluster set collect-after 1200");
     }
 
@@ -403,9 +396,8 @@ class UpkeepDecisionsTest {
     /** Returns the SHA-256 that the guest has computed of its disk. */
     private static String awaitDiskRead(String vm, String host) {
         Path log = cluster.nodes().member(host).serialLog(vm);
-        LocalCluster.await(vm + " has read its disk", Operator.LIMIT_MS, () -> GuestLog.read(log)
-                .diskSha256()
-                .isPresent());
+        eventually(
+                vm + " has read its disk", () -> GuestLog.read(log).diskSha256().isPresent());
         return GuestLog.read(log).diskSha256().orElseThrow();
     }
 

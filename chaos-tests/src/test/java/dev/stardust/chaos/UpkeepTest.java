@@ -1,5 +1,6 @@
 package dev.stardust.chaos;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -10,7 +11,6 @@ import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -178,9 +178,8 @@ class UpkeepTest {
     private static void awaitHeartbeats(String vm, String host, int count) {
         Path log = cluster.nodes().member(host).serialLog(vm);
         long last = GuestLog.read(log).last().orElseThrow().n() + count;
-        LocalCluster.await(
+        eventually(
                 vm + " sends heartbeats",
-                Operator.LIMIT_MS,
                 () -> GuestLog.read(log).last().orElseThrow().n() >= last);
     }
 
@@ -228,29 +227,18 @@ class UpkeepTest {
             operator.type("prune").refused(6, "node-3", "garbage collection needs all hosts");
             assertTrue(operator.out("drain node-3").contains("pet stays: host node-3 "));
             operator.out("node ready node-3");
-            awaitLogged(folder.resolve("nodes.log"), "its host's lease has ended");
+            eventually(() -> assertTrue(Files.readString(folder.resolve("nodes.log"), StandardCharsets.ISO_8859_1)
+                    .contains("its host's lease has ended")));
         } finally {
             Operator.signal("CONT", LocalCluster.nodeProcesses(frozen));
         }
-        // The downed actor system may still respond for a second, and requests are lost when it ends.
-        awaitLogged(frozen.data().resolve("node.log"), "downed or quarantined; starting a new one");
+        // The node does not know yet that it was downed.
+        operator.at("node-3").out("pause pet");
+        operator.out("unpause pet");
         operator.await("/snapshots", "", "left behind on node-3");
-        LocalCluster.await(
-                "node-3 has deleted the old disk of web",
-                Operator.LIMIT_MS,
-                () -> !Files.exists(frozen.vmFolder("web")));
+        eventually("node-3 has deleted the old disk of web", () -> !Files.exists(frozen.vmFolder("web")));
         operator.await("/vms/pet", "workerPid", other);
         operator.await("/vms/pet", "state", "running");
         operator.out("deployment rm --force fence");
-    }
-
-    private static void awaitLogged(Path log, String text) {
-        LocalCluster.await(log + " contains '" + text + "'", Operator.LIMIT_MS, () -> {
-            try {
-                return Files.readString(log, StandardCharsets.ISO_8859_1).contains(text);
-            } catch (IOException e) {
-                throw new UncheckedIOException(e);
-            }
-        });
     }
 }

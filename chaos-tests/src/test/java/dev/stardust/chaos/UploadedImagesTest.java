@@ -1,5 +1,6 @@
 package dev.stardust.chaos;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -110,7 +111,7 @@ class UploadedImagesTest {
         Process first = typed.redirectErrorStream(true)
                 .redirectOutput(folder.resolve("first.log").toFile())
                 .start();
-        LocalCluster.await("more than 4 MiB are uploaded", TIMEOUT_MS, () -> sent() > 4 * MIB);
+        eventually("more than 4 MiB are uploaded", () -> sent() > 4 * MIB);
         first.destroyForcibly().waitFor();
         long there = sent();
         assertTrue(there > 4 * MIB && there < 128 * MIB, there + " bytes were sent before the command was killed");

@@ -1,5 +1,6 @@
 package dev.stardust.chaos;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -38,20 +39,15 @@ class WatchingTest {
             Process events = command.start();
             try {
                 cli.run("volume", "create", "before").ok();
-                LocalCluster.await("the first event is printed", LIMIT_MS, () -> text(output)
-                        .contains("create a volume"));
+                eventually("the first event is printed", () -> text(output).contains("create a volume"));
                 LocalCluster.killNode(first);
                 nodes.start(first);
                 nodes.awaitState(first, "member", LIMIT_MS);
-                LocalCluster.await(
+                eventually(
                         "both hosts are alive",
-                        LIMIT_MS,
                         () -> nodes.client(first).get("/cluster").path("alive").asInt() == 2);
                 cli.run("volume", "create", "after").ok();
-                LocalCluster.await(
-                        "the last event is printed",
-                        LIMIT_MS,
-                        () -> text(output).split("create a volume", -1).length > 2);
+                eventually("the last event is printed", () -> text(output).split("create a volume", -1).length > 2);
             } finally {
                 events.destroyForcibly().waitFor();
             }

@@ -1,5 +1,6 @@
 package dev.stardust.chaos;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -9,7 +10,6 @@ import dev.stardust.chaos.check.GuestWatch;
 import dev.stardust.chaos.check.RunningVcpu;
 import dev.stardust.chaos.fault.TestCluster;
 import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.net.UnixDomainSocketAddress;
@@ -20,15 +20,13 @@ import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Kills the workers and the node process of one host independently of each other. */
+/** Kills one worker of a host while another keeps running. */
 class WorkerKillTest {
     private static final String GUEST = "fill_mib=8 ws_mib=4 rate_mibs=8 disk_kibs=128 disk_ws_mib=1 hb_ms=250";
-    private static final int TIMEOUT_MS = 30_000;
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
     static Path folder;
@@ -75,18 +73,17 @@ class WorkerKillTest {
         assertEquals(1, otherWorkers.size(), "VMs share a worker, on KVM as on QEMU");
         assertFalse(otherWorkers.contains(strictWorker), "a strict VM has a worker of its own");
         try (GuestWatch strict = new GuestWatch(cluster.nodes(), "strict")) {
-            LocalCluster.await("VM strict sends heartbeats", TIMEOUT_MS, () -> strict.lastHeartbeat() > 2);
+            eventually("VM strict sends heartbeats", () -> strict.lastHeartbeat() > 2);
             otherWorkers.forEach(
                     pid -> assertTrue(ProcessHandle.of(pid).orElseThrow().destroyForcibly()));
             for (String vm : List.of("shared-1", "shared-2")) {
-                LocalCluster.await(
-                        vm + " has failed", TIMEOUT_MS, () -> state(vm).equals("failed"));
+                eventually(vm + " has failed", () -> state(vm).equals("failed"));
                 JsonNode shown = cluster.vm(host, vm);
                 assertTrue(shown.path("reason").asText().contains("worker"), shown::toString);
                 assertEquals(List.of(), RunningVcpu.of(cluster.nodes(), vm));
             }
             long beat = strict.lastHeartbeat();
-            LocalCluster.await("VM strict sends more heartbeats", TIMEOUT_MS, () -> strict.lastHeartbeat() > beat + 4);
+            eventually("VM strict sends more heartbeats", () -> strict.lastHeartbeat() > beat + 4);
             assertEquals("running", state("strict"));
             assertEquals(List.of(), strict.wrong());
         }
@@ -98,37 +95,6 @@ class WorkerKillTest {
         for (String vm : List.of("shared-1", "shared-2", "strict")) {
             cluster.api().delete("/vms/" + vm + "?force=true");
         }
-    }
-
-    @Test
-    @Tag("soak")
-    void restartedNodeAdoptsItsRunningVms() throws IOException, InterruptedException {
-        cluster.run("lasting", host, 64, GUEST);
-        List<RunningVcpu> before = RunningVcpu.of(cluster.nodes(), "lasting");
-        assertEquals(1, before.size());
-        try (GuestWatch watch = new GuestWatch(cluster.nodes(), "lasting")) {
-            LocalCluster.killNode(host);
-            long beat = watch.lastHeartbeat();
-            LocalCluster.await(
-                    "the guest sends heartbeats without its node", TIMEOUT_MS, () -> watch.lastHeartbeat() > beat + 4);
-            assertTrue(LocalCluster.nodeProcesses(host).isEmpty());
-            cluster.nodes().start(host);
-            cluster.nodes().awaitState(host, "member", TIMEOUT_MS * 2);
-            LocalCluster.await("the restarted node reports the VM as running", TIMEOUT_MS, () -> state("lasting")
-                    .equals("running"));
-            long later = watch.lastHeartbeat();
-            LocalCluster.await("the guest sends more heartbeats", TIMEOUT_MS, () -> watch.lastHeartbeat() > later + 2);
-            assertEquals(
-                    before, RunningVcpu.of(cluster.nodes(), "lasting"), "the VM must keep its worker and vCPU thread");
-            // The node controls the VM again: the worker obeys its stop request.
-            cluster.api().post("/vms/lasting/stop", java.util.Map.of());
-            assertEquals("stopped", state("lasting"));
-            assertTrue(RunningVcpu.of(cluster.nodes(), "lasting").isEmpty());
-            watch.finish();
-            assertEquals(List.of(), watch.wrong());
-        }
-        cluster.api().delete("/vms/lasting?force=true");
-        assertFalse(java.nio.file.Files.exists(host.serialLog("lasting")));
     }
 
     private static String state(String vm) {

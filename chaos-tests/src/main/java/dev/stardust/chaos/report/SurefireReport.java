@@ -21,7 +21,6 @@ record SurefireReport(String type, double seconds, List<TestCase> cases) {
     /** How one test ended. */
     enum Outcome {
         PASSED,
-        PASSED_ON_RETRY,
         FAILED,
         SKIPPED
     }
@@ -61,7 +60,6 @@ record SurefireReport(String type, double seconds, List<TestCase> cases) {
             Outcome outcome =
                     switch (xml.getLocalName()) {
                         case "failure", "error" -> Outcome.FAILED;
-                        case "flakyFailure", "flakyError" -> Outcome.PASSED_ON_RETRY;
                         case "skipped" -> Outcome.SKIPPED;
                         default -> Outcome.PASSED;
                     };

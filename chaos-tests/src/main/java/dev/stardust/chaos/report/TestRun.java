@@ -11,7 +11,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -31,7 +30,8 @@ public final class TestRun {
 
     private static final Pattern HOST_LACKS = Pattern.compile(NOT_RUN_HERE + "(\\S.*)");
     private static final int MAX_MESSAGE_LENGTH = 300;
-    private static final int SLOWEST_CLASSES = 15;
+    private static final int SLOWEST_CLASSES = 10;
+    private static final int LEAST_LISTED_S = 4;
 
     private final Map<String, Integer> tests = new TreeMap<>();
     private final Map<String, Integer> places = new TreeMap<>();
@@ -40,7 +40,6 @@ public final class TestRun {
     private final Set<String> emptyReports = new TreeSet<>();
     private final List<String> skipped = new ArrayList<>();
     private final List<String> notRunHere = new ArrayList<>();
-    private final List<String> stalled = new ArrayList<>();
     private final List<String> failed = new ArrayList<>();
     private int passed;
 
@@ -94,20 +93,9 @@ public final class TestRun {
             }
             switch (test.outcome()) {
                 case PASSED -> passed++;
-                case PASSED_ON_RETRY -> addRetried(name, test);
                 case FAILED -> failed.add(test.message().isBlank() ? name : name + ": " + line(test.message()));
                 case SKIPPED -> addSkipped(name, test);
             }
-        }
-    }
-
-    private void addRetried(String name, TestCase test) {
-        Optional<String> stall = EmulatorStall.shownBy(test.message() + "\n" + test.details());
-        if (stall.isPresent()) {
-            stalled.add(name + ": " + stall.get());
-            passed++;
-        } else {
-            failed.add(name + " passed only on retry: " + line(test.message()));
         }
     }
 
@@ -176,11 +164,19 @@ public final class TestRun {
                 printTime(out, Long.parseLong(fields[0]), fields[1]);
             }
         }
-        out.println("stardust: slowest classes:");
+        out.println("stardust: the most expensive classes:");
         classSeconds.entrySet().stream()
                 .sorted(Map.Entry.<String, Double>comparingByValue().reversed())
                 .limit(SLOWEST_CLASSES)
                 .forEach(type -> printTime(out, Math.round(type.getValue()), type.getKey()));
+    }
+
+    /** Returns the lines of {@code scripts/test-times.txt}, from which a run estimates its progress. */
+    private List<String> timesForProgress() {
+        return classSeconds.entrySet().stream()
+                .filter(type -> type.getValue() >= LEAST_LISTED_S)
+                .map(type -> Math.round(type.getValue()) + " " + type.getKey())
+                .toList();
     }
 
     private static void printTime(PrintStream out, long seconds, String name) {
@@ -194,7 +190,6 @@ public final class TestRun {
                         .collect(Collectors.joining(", ")));
         skipped.forEach(test -> out.println("stardust: skipped: " + test));
         notRunHere.forEach(test -> out.println("stardust: " + NOT_RUN_HERE + test));
-        stalled.forEach(test -> out.println("stardust: retried after a stall of the emulator: " + test));
         failed.forEach(test -> out.println("stardust: failed: " + test));
     }
 
@@ -212,6 +207,7 @@ public final class TestRun {
                     run.tests.entrySet().stream()
                             .map(test -> test.getKey() + " " + test.getValue())
                             .toList());
+            Files.write(list.resolveSibling("test-times.txt"), run.timesForProgress());
             out.println("stardust: all tests are listed in target/tests.txt");
         }
         out.println(run.passed + " passed, " + run.failed.size() + " failed"

@@ -37,7 +37,7 @@ abstract class PartsCommand implements Callable<Integer>, Need.Declared {
 
     @Command(
             name = "all",
-            footer = "  ./stardust soak all --only tests-sleep,kvm-migrate",
+            footer = "  ./stardust soak all --only tests-lab,kvm-migrate",
             description = "Run every long test, in parts of at most 60 min." + RESUMES)
     static final class All extends PartsCommand {
         @Override

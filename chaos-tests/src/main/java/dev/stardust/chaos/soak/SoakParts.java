@@ -11,7 +11,7 @@ import java.util.Map;
 import java.util.TreeSet;
 import java.util.stream.Stream;
 
-/** Divides all long tests into parts that are each meant to take about 30 minutes or less on a slow machine with two cores. */
+/** Divides all long tests into parts that are each meant to take at most about 45 minutes on a slow machine with two cores. */
 final class SoakParts {
     /** The parts of {@code soak core}, which must finish within 150 minutes on such a machine. */
     static final List<String> CORE = List.of(
@@ -24,51 +24,32 @@ final class SoakParts {
      * name below {@code dev.stardust}. The last pattern takes all other classes, so that none can be left out.
      */
     private static final List<TestGroup> TEST_GROUPS = List.of(
-            new TestGroup("cluster", "(cluster|chunk)\\..*"),
-            new TestGroup("vmm", "hypervisor\\..*"),
-            new TestGroup("workers", "vm\\..*"),
-            new TestGroup("node", "(migration|scheduler|ops)\\..*"),
-            new TestGroup("lab", "chaos\\.lab\\..*"),
-            new TestGroup("demo", "chaos\\.Demo.*"),
-            new TestGroup("hosts", "chaos\\.(Chaos|FiveHosts|HostRemoval|MigrationKill|SecureCluster|Up)Test"),
-            new TestGroup("upkeep", "chaos\\.(CpuRebalance|DrainFault|RolloutFault|Upkeep.*)Test"),
-            new TestGroup("operations", "chaos\\.(LongMigration|OperationPairs)Test"),
-            new TestGroup("buckets", "chaos\\.s3\\..*"),
-            new TestGroup("storage", "chaos\\.(store|tier|web|simulation)\\..*"),
-            linux("systems", "Systems"),
-            linux("servers", "OrdinaryServers|KernelChange"),
-            linux("images", "PublishedImages|RemoteImage|Portable(Layers|Base)"),
-            linux("containers", "Container.*|MoveAnything"),
-            linux("encryption", "Encrypt.*|DiskFull"),
-            linux("secure-boot", "SecureBoot"),
-            linux("memory", "PortableMemory.*"),
-            linux("memory-faults", "MemoryFault"),
-            linux("persistent", "PersistentGuest|PortablePersistent.*|PortableMove"),
-            linux("hotplug", "Portable(Hotplug|LiveDeploy)"),
-            linux("guests", "Guest.*|Qemu.*|QuickBoot"),
-            linux("snapshots", "Portable(Snapshot|Bundle)|LazyStart"),
-            linux("state", "Portable(State|Gc|Balloon)"),
-            linux("density", "Portable(Dax|Sharing|Ksm|Pressure)"),
-            linux("sleep", "Portable(Sleep|Upkeep|Fault)"),
-            linux("disks", "Portable(Dedup|Volume|Folder)"),
-            linux("sequences", "PortableSequence"),
-            linux("commands", "Everyday.*|Launcher|Readme|PortableApi"),
-            linux("shop", "NetworkShop"),
-            linux("compose", "Compose"),
+            new TestGroup("modules", "(chunk|cluster|hypervisor|migration|ops|scheduler|vm)\\..*"),
+            new TestGroup("lab", "chaos\\.(lab|store)\\..*"),
+            new TestGroup("storage", "chaos\\.(s3|simulation|tier|web)\\..*"),
+            new TestGroup(
+                    "hosts",
+                    "chaos\\.(AddressChange|Demo|FiveHosts|HostRemoval|SecureCluster|SlowLink|Team|Up|Watching)Test"),
+            new TestGroup("operations", "chaos\\.(CpuRebalance|LongMigration|OperationPairs|Upkeep.*)Test"),
+            linux("systems", "Systems|KernelChange"),
             linux("compose-shop", "ComposeShop"),
-            linux("wordpress", "WordPress"),
-            linux("clones", "DeploymentCloneSoak"),
-            linux("https", "CaddyRecipe"),
-            linux("dashboard-shop", "DashboardShop"),
-            linux("dashboard-views", "DashboardViews"),
-            linux("network", "ClusterNetwork|NetworkGuests"),
-            linux("replication", "ReplicatedDisks"),
-            linux("linux", ".*"),
+            linux("applications", "WordPress|CaddyRecipe|OrdinaryServers|Dashboard.*"),
+            linux("deployments", "Compose|Deployment.*|ClusterNetwork|NetworkGuests"),
+            linux("commands", "Container.*|MoveAnything|Everyday.*|Launcher|Readme|PortableApi"),
+            linux("memory", "PortableMemory.*|MemoryFault|.*Persistent.*|SaveDevice|SecureBoot"),
+            linux("guests", "Guest.*|Qemu.*|QuickBoot|Portable(Guest|Hotplug|LiveDeploy|Move|Run|State)"),
+            linux("images", "PublishedImages|RemoteImage|LazyStart|OtherSystems|Portable(Base|Bundle|Layers|Snapshot)"),
+            linux("density", "Portable(Balloon|Dax|Dedup|Gc|Ksm|Pressure|Sharing)"),
+            linux("failover", "HostShutdown|ReplicatedDisks|Portable(Sleep|Upkeep|Volume)"),
             new TestGroup("other", ".*"));
 
-    /** The steps of {@code soak kvm} that share a lab. Each other step is a part of its own. */
-    private static final List<List<String>> SHORT_KVM_STEPS =
-            List.of(List.of("volume", "port", "folder"), List.of("restore", "clone"), List.of("balloon", "sleep"));
+    /** The steps of {@code soak kvm} that share a part, which is named after the first. Each other step is a part of its own. */
+    private static final List<List<String>> SHORT_KVM_STEPS = List.of(
+            List.of("readme", "volume", "port", "folder"),
+            List.of("restore", "clone", "pack"),
+            List.of("balloon", "sleep", "application"),
+            List.of("vcpus", "persistent"),
+            List.of("avx", "fallback"));
 
     private record TestGroup(String name, String pattern) {}
 

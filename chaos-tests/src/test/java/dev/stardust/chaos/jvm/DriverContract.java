@@ -1,5 +1,6 @@
 package dev.stardust.chaos.jvm;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -7,7 +8,6 @@ import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.Operator;
 import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.LocalCluster;
 import java.nio.file.Files;
 import java.security.MessageDigest;
 import java.util.HexFormat;
@@ -33,8 +33,7 @@ public record DriverContract(Operator user, String driver, String image) {
                             + " command: [sh, -c, 'echo boot >>/boots; exec sleep 9999']");
             user.await("/vms/" + VM, "health", "unhealthy");
             user.shell(VM, "echo ok >/ready; echo row >/data/rows");
-            LocalCluster.await("the VM is healthy", Operator.LIMIT_MS, () -> user.of(VM, "health")
-                    .equals("healthy"));
+            eventually("the VM is healthy", () -> user.of(VM, "health").equals("healthy"));
             assertEquals(1, user.type("exec contract cat /missing").code());
             assertEquals(127, user.type("exec contract missing").code());
             user.out("pause contract");
@@ -44,8 +43,7 @@ public record DriverContract(Operator user, String driver, String image) {
             user.out("stop contract");
             user.out("migrate contract");
             user.out("start contract");
-            LocalCluster.await("the VM is healthy again", Operator.LIMIT_MS, () -> user.of(VM, "health")
-                    .equals("healthy"));
+            eventually("the VM is healthy again", () -> user.of(VM, "health").equals("healthy"));
             assertEquals("boot\nboot\nrow\n", user.shell(VM, "cat /boots; cat /data/rows"));
             user.out("deployment rm --force contract");
 

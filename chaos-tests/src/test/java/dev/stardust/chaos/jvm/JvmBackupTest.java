@@ -1,5 +1,6 @@
 package dev.stardust.chaos.jvm;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
@@ -78,7 +79,7 @@ class JvmBackupTest extends OnThreeHosts {
 
         String shown = user.out(schedule + " --exclude-bind " + data + "/ --exclude-bind " + logs);
         assertTrue(shown.contains("excludes  " + data + "\n") && !shown.contains("problem"), shown);
-        await("a complete backup clears the alert", () -> user.metric("backup_incomplete") == 0);
+        eventually("a complete backup clears the alert", () -> user.metric("backup_incomplete") == 0);
         user.out(backUp);
         user.out("cluster backups schedule --off");
         String warnings = user.type(backUp + " --exclude-bind " + data + " --exclude-bind " + logs)

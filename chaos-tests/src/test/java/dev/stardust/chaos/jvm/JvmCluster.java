@@ -1,5 +1,7 @@
 package dev.stardust.chaos.jvm;
 
+import static dev.stardust.testing.Eventually.eventually;
+
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.Operator;
 import dev.stardust.cluster.background.Background;
@@ -198,9 +200,8 @@ public final class JvmCluster extends LocalCluster {
         crashNode(name);
         workers(member(name)).killAll();
         killHost(member(name));
-        await(
+        eventually(
                 "the lease of " + name + " has expired",
-                Operator.LIMIT_MS,
                 () -> commit(operator().at(), new Op.LeaseEnd(LeaseKeeper.leaseOf(id), "not renewed")));
     }
 
@@ -230,7 +231,7 @@ public final class JvmCluster extends LocalCluster {
     /** Makes a voter the leader. Any other current leader must run in this JVM. */
     public void electLeader(String name) {
         String id = idOf(name);
-        await(name + " is the leader", Operator.LIMIT_MS, () -> {
+        eventually(name + " is the leader", () -> {
             List<RaftRegistry> peers =
                     nodes.values().stream().map(JvmNode::registry).toList();
             peers.stream()

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.jvm;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -126,7 +127,7 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
         assertEquals("preview\n", shell("brief-db", "cat /data/row"));
         user.out("deployment rm --force brief");
         user.out("deployment clone pr@1 brief --ttl 8s");
-        await("the clone has expired", () -> !state().all(Kind.CLONES).containsKey("brief"));
+        eventually("the clone has expired", () -> !state().all(Kind.CLONES).containsKey("brief"));
         assertEquals(Set.of("rows", "pr-rows"), state().volumes().keySet());
         assertEquals(Set.of("db", "web", "pr-db", "pr-web"), state().vms().keySet());
     }
@@ -140,7 +141,7 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
         user.with("deploy -d", file).ok();
         user.await("/vms/db", "ready", "true");
         shell("db", "echo yes >/ready");
-        await("web runs", () -> state().vms().containsKey("web"));
+        eventually("web runs", () -> state().vms().containsKey("web"));
         user.await("/vms/web", "ready", "true");
         ProcessBuilder command =
                 new ProcessBuilder(Cli.command(List.of(), "deployment", "clone", "shop", "pr", "--no-memory"));
@@ -155,10 +156,10 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
         } finally {
             clone.destroyForcibly();
         }
-        await("the clone exists", () -> state().vms().containsKey("pr-db"));
+        eventually("the clone exists", () -> state().vms().containsKey("pr-db"));
         user.await("/vms/pr-db", "ready", "true");
         shell("pr-db", "echo yes >/ready");
-        await("the clone has finished", () -> state().all(Kind.RESTORES).isEmpty());
+        eventually("the clone has finished", () -> state().all(Kind.RESTORES).isEmpty());
         assertEquals("running", user.of("pr-web", "state"));
     }
 
@@ -216,7 +217,7 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
         Future<String> snapshot;
         try (Breakpoint breakpoint = cluster.breakAt("node-3", BaseExport.MOMENT)) {
             snapshot = inBackground(() -> user.out("deployment snapshot shop"));
-            await("the web server is being captured", breakpoint::isReached);
+            eventually("the web server is being captured", breakpoint::isReached);
             user.out("pause db");
         }
         snapshot.get();
@@ -229,7 +230,7 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
         Future<String> snapshot;
         try (Breakpoint breakpoint = cluster.breakAt("node-3", BaseExport.AHEAD)) {
             snapshot = inBackground(() -> user.out("deployment snapshot shop"));
-            await("the web server is being saved", breakpoint::isReached);
+            eventually("the web server is being saved", breakpoint::isReached);
             user.out("start job");
         }
         assertEquals("shop@1\n", snapshot.get());
@@ -280,7 +281,7 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
         deployWithData("");
         user.out("deployment snapshot shop");
         user.out("deployment schedule shop --every 10s --keep 1");
-        await(
+        eventually(
                 "the first scheduled snapshot is replaced",
                 () -> state().all(Kind.DEPLOYMENT_SNAPSHOTS).keySet().equals(Set.of("shop@1", "shop@3")));
         user.out("deployment schedule shop --every never");
@@ -319,7 +320,8 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
             cluster.loseHost("node-2");
         }
         restore.get().ok();
-        await("the database has left its host", () -> !user.of("db", "host").equals("node-2"));
+        eventually(
+                "the database has left its host", () -> !user.of("db", "host").equals("node-2"));
         assertEquals("first\n", shell("db", "cat /data/row"));
         assertVersion("old", "web");
     }
@@ -332,7 +334,7 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
         Future<Cli.Answer> restore;
         try (Breakpoint web = cluster.breakAt("node-3", Breakpoint.CREATE)) {
             restore = inBackground(() -> user.type("deployment restore shop shop@1 --forget"));
-            await("the web server is starting", web::isReached);
+            eventually("the web server is starting", web::isReached);
             user.await("/vms/db", "state", "running");
             cluster.restartWithoutWorkers("node-2");
         }
@@ -364,13 +366,13 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
         Future<Cli.Answer> snapshot;
         try (Breakpoint breakpoint = cluster.breakAt("node-3", step)) {
             snapshot = inBackground(() -> user.type("deployment snapshot shop"));
-            await("the web server is at " + step, breakpoint::isReached);
+            eventually("the web server is at " + step, breakpoint::isReached);
             cluster.loseHost("node-2");
         }
         Cli.Answer result = snapshot.get();
         assertEquals(result.out(), user.out("deployment snapshots -q"), result::toString);
         assertEquals("runs\n", shell("web", "echo runs"));
-        await("the database has failed over", () -> !user.of("db", "host").equals("node-2"));
+        eventually("the database has failed over", () -> !user.of("db", "host").equals("node-2"));
         assertEquals("first\n", shell("db", "cat /data/row"));
 
         String saved = result.code() == 0 ? result.out() : user.out("deployment snapshot shop");

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.jvm;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -41,7 +42,7 @@ class JvmMirrorRecoveryTest extends OnThreeHosts {
         cluster.crashNode("node-3");
         cluster.start(cluster.member("node-1"));
 
-        await("the recovery is accepted", this::recover);
+        eventually("the recovery is accepted", this::recover);
         user.out("rm --force db"); // The survivor has missed its removal too.
         user.await("/volumes/kept", "host", "node-1");
         user.await("/volumes/behind", "host", "node-1");
@@ -53,7 +54,8 @@ class JvmMirrorRecoveryTest extends OnThreeHosts {
         assertEquals("first\n", read("kept"));
         assertEquals("first\n", read("behind"));
 
-        await("the newer copy is saved", () -> user.get("/events").toString().contains("behind@diverged-"));
+        eventually(
+                "the newer copy is saved", () -> user.get("/events").toString().contains("behind@diverged-"));
         String events = user.get("/events").toString();
         assertFalse(events.contains("kept@diverged-"), events);
         String snapshot = events.replaceAll(".*(behind@diverged-[0-9a-f]+).*", "$1");

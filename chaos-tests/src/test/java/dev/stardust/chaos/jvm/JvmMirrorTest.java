@@ -1,5 +1,6 @@
 package dev.stardust.chaos.jvm;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -116,9 +117,8 @@ class JvmMirrorTest extends OnThreeHosts {
 
         cluster.loseHost("node-3");
 
-        await(
-                "a standby has the unused volume",
-                () -> !user.get("/volumes/rows").path("host").asText().equals("node-3"));
+        eventually(() ->
+                assertNotEquals("node-3", user.get("/volumes/rows").path("host").asText()));
         user.out("volume snapshot rows --name orphan");
         user.out(RUN + "db" + MOUNT);
         assertEquals("first", rows());
@@ -145,9 +145,8 @@ class JvmMirrorTest extends OnThreeHosts {
         user.out("rm --force db");
         user.out("volume resize rows 2TiB");
         cluster.loseHost("node-2");
-        await(
-                "a standby has the unused volume",
-                () -> !user.get("/volumes/rows").path("host").asText().equals("node-2"));
+        eventually(() ->
+                assertNotEquals("node-2", user.get("/volumes/rows").path("host").asText()));
         user.out(RUN + "db" + MOUNT);
         shell("db", "echo third >>/data/rows; sync");
         assertEquals("first second third", rows());
@@ -194,7 +193,7 @@ class JvmMirrorTest extends OnThreeHosts {
         assertNotEquals(-1, find("node-3", "second"));
 
         FileTree.delete(stale);
-        await(
+        eventually(
                 "node-3 has a new copy",
                 () -> mirror().inSyncHosts().size() == 3 && !copyOn("node-3").equals(stale));
         assertNotEquals(-1, find("node-3", "second"));
@@ -214,7 +213,7 @@ class JvmMirrorTest extends OnThreeHosts {
         cluster.startNode("node-3");
         cluster.startNode("node-2");
         // A node starts unfenced, and the VMs of an unfenced host must not fail over.
-        await(
+        eventually(
                 "node-2 is fenced",
                 () -> picture().find(Kind.FENCED, picture().hostNamed("node-2")).orElse(false));
 
@@ -230,7 +229,7 @@ class JvmMirrorTest extends OnThreeHosts {
         runOn("node-1", "");
         cluster.stopNode("node-3");
         shell("db", "sync");
-        await("node-3 is out of sync", () -> mirror().inSyncHosts().size() == 2);
+        eventually("node-3 is out of sync", () -> mirror().inSyncHosts().size() == 2);
         // A file in place of its records keeps node-2 from following, while the cluster keeps its majority.
         Path records = cluster.member("node-2").data().resolve("mirrors");
         Path aside = Files.move(records, records.resolveSibling("aside"));
@@ -238,7 +237,7 @@ class JvmMirrorTest extends OnThreeHosts {
         try {
             user.out("restart db");
             Future<String> flush = inBackground(() -> shell("db", "echo alone >>/data/rows; sync"));
-            await("the primary has the write", () -> find("node-1", "alone") > 0);
+            eventually("the primary has the write", () -> find("node-1", "alone") > 0);
             assertEquals(-1, find("node-2", "alone"));
             assertFalse(flush.isDone());
 
@@ -262,7 +261,7 @@ class JvmMirrorTest extends OnThreeHosts {
     void aCheckRepairsACopyOnlyIfMostCopiesAgree() throws Exception {
         runOn("node-2", "");
         user.out("stop db");
-        await("the regions are clean", () -> List.of("node-1", "node-2", "node-3").stream()
+        eventually("the regions are clean", () -> List.of("node-1", "node-2", "node-3").stream()
                 .allMatch(this::isClean));
 
         damage("node-3", "first", 'x');
@@ -307,11 +306,12 @@ class JvmMirrorTest extends OnThreeHosts {
         user.out("volume update rows --min-copies 1");
         user.out("start db");
         user.type("volume update rows --durability local").refused(4, "Stop that VM first");
+        user.settle();
         assertEquals(1, picture().volumes().get("rows").minCopies());
         user.out("stop db");
         user.out("volume update rows --durability local");
         assertEquals("single", state());
-        await("the standby copy is deleted", () -> Files.notExists(standby));
+        eventually("the standby copy is deleted", () -> Files.notExists(standby));
         user.out("start db");
         shell("db", "echo second >>/data/rows; sync");
         assertEquals("first second", rows());
@@ -330,7 +330,7 @@ class JvmMirrorTest extends OnThreeHosts {
         user.awaitFailoverReady("db");
 
         cluster.loseHost("node-2");
-        await("db has failed over", () -> !user.of("db", "host").equals("node-2"));
+        eventually("db has failed over", () -> !user.of("db", "host").equals("node-2"));
         assertEquals("first second", rows());
     }
 
@@ -357,7 +357,7 @@ class JvmMirrorTest extends OnThreeHosts {
         user.out("migrate db --to node-1");
         assertEquals("again\n", shell("db", "cat /notes"));
         user.out("deployment rm --force app");
-        await("no host has a copy", () -> cluster.members().stream()
+        eventually("no host has a copy", () -> cluster.members().stream()
                 .allMatch(host -> host.data().resolve("mirrors").toFile().list().length == 0));
     }
 
@@ -396,9 +396,8 @@ class JvmMirrorTest extends OnThreeHosts {
         user.out("volume create rows --durability replicated --size 16MiB --host node-2");
         awaitState("healthy");
         cluster.loseHost("node-2");
-        await(
-                "a standby has the volume",
-                () -> !user.get("/volumes/rows").path("host").asText().equals("node-2"));
+        eventually(() ->
+                assertNotEquals("node-2", user.get("/volumes/rows").path("host").asText()));
         user.out(RUN + "db" + MOUNT);
         shell("db", "echo first >/data/rows; sync");
     }
@@ -410,7 +409,7 @@ class JvmMirrorTest extends OnThreeHosts {
                 CopyPaths.in(copyOn("node-2")).socket(cluster.member("node-2").vmFolder("db"));
         assertTrue(Files.exists(socket));
         user.out("stop db");
-        await("the worker has closed the volume", () -> Files.notExists(socket));
+        eventually("the worker has closed the volume", () -> Files.notExists(socket));
         Files.createFile(socket);
 
         user.out("start db");
@@ -423,13 +422,12 @@ class JvmMirrorTest extends OnThreeHosts {
         user.out("rm --force db");
         Path record = cluster.member("node-2").data().resolve("mirrors/" + mirror().primary() + ".json");
         cluster.loseHost("node-2");
-        await(
-                "a standby has the volume",
-                () -> !user.get("/volumes/rows").path("host").asText().equals("node-2"));
+        eventually(() ->
+                assertNotEquals("node-2", user.get("/volumes/rows").path("host").asText()));
         user.out("volume rm rows");
 
         cluster.startNode("node-2");
-        await("node-2 has forgotten its copy", () -> Files.notExists(record));
+        eventually("node-2 has forgotten its copy", () -> Files.notExists(record));
         user.out("volume create rows --size 16MiB --host node-2");
         user.out(RUN + "db" + MOUNT);
         shell("db", "echo new >>/data/rows; sync");

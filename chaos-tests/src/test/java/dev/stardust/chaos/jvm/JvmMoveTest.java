@@ -1,5 +1,6 @@
 package dev.stardust.chaos.jvm;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -78,7 +79,7 @@ class JvmMoveTest extends OnThreeHosts {
             user.await("/vms/" + vm, "state", "running");
             assertEquals(vm + "\n", shell(vm, "cat /note"));
         }
-        await("the volume has moved, and no move is pending", () -> {
+        eventually("the volume has moved, and no move is pending", () -> {
             Picture now = Picture.of(cluster.registry("node-1").now());
             return !now.volumes().get("data").isOn(now.hostNamed("node-3"))
                     && now.all(Kind.PENDING_MOVES).isEmpty();
@@ -89,7 +90,7 @@ class JvmMoveTest extends OnThreeHosts {
     void aNewLeaderContinuesAMigration() throws Exception {
         loseLeaderDuringFirstMigration(() -> post("/vms/x/migrate", Map.of("to", "node-1")));
         assertGroupArrives();
-        await("this VM, not an earlier x, has the event", () -> cluster.client(cluster.member("node-1"))
+        eventually("this VM, not an earlier x, has the event", () -> cluster.client(cluster.member("node-1"))
                 .get("/events?name=x")
                 .valueStream()
                 .anyMatch(event -> !event.has("earlierVm")
@@ -107,15 +108,16 @@ class JvmMoveTest extends OnThreeHosts {
         // The leader reserves the target, and then waits for a garbage collection in a guest that is still booting.
         String solo = "name: solo, cmdline: boot_ms=300000, gc: {before: [migration]}, " + PREFERS_HOME;
         user.with("deploy --detach", "name: solo\nvms: [{" + VM + solo + "}]").ok();
-        await("solo is placed", () -> picture().placements().containsKey("solo"));
-        user.await("/vms/solo", "state", "running");
+        eventually("solo is placed", () -> picture().placements().containsKey("solo"));
+        user.settle();
         Future<Cli.Answer> migration = inBackground(() -> user.type("migrate solo --to node-1"));
-        await("the target is reserved", () -> picture().goingTo("solo").isPresent());
+        eventually("the target is reserved", () -> picture().goingTo("solo").isPresent());
 
         cluster.loseHost("node-2");
 
         migration.get().refused(ErrorCode.TIMEOUT.exitCode(), "the leader node-2 went down or restarted");
-        await("the reservation is released", () -> picture().goingTo("solo").isEmpty());
+        eventually(
+                "the reservation is released", () -> picture().goingTo("solo").isEmpty());
         assertEquals("node-3", user.of("solo", "host"));
     }
 
@@ -129,15 +131,15 @@ class JvmMoveTest extends OnThreeHosts {
 
         try (Breakpoint beforeCommit = cluster.breakAt("node-2", MigrationOps.RECEIVE_START)) {
             cluster.client(cluster.member("node-1")).post("/vms/writer/migrate", Map.of("to", "node-2"));
-            await("the target has created the volume", beforeCommit::isReached);
+            eventually("the target has created the volume", beforeCommit::isReached);
             cluster.loseHost("node-2");
         }
-        await("the migration has failed", () -> picture().goingTo("writer").isEmpty());
+        eventually("the migration has failed", () -> picture().goingTo("writer").isEmpty());
         assertRestartDeletesVolume("node-2");
 
         try (Breakpoint afterCommit = cluster.breakAt("node-2", MigrationOps.RECEIVE_SETTLE)) {
             cluster.client(cluster.member("node-1")).post("/vms/writer/migrate", Map.of("to", "node-2"));
-            await("the migration is committed", afterCommit::isReached);
+            eventually("the migration is committed", afterCommit::isReached);
             cluster.loseHost("node-3");
         }
         assertRestartDeletesVolume("node-3");
@@ -159,7 +161,7 @@ class JvmMoveTest extends OnThreeHosts {
         Path copy = DataLayout.volumes(cluster.member(host).data()).resolve("own");
         assertTrue(Files.exists(copy));
         cluster.startNode(host);
-        await(host + " has deleted its copy of the volume", () -> Files.notExists(copy));
+        eventually(host + " has deleted its copy of the volume", () -> Files.notExists(copy));
     }
 
     private Picture picture() {
@@ -170,7 +172,7 @@ class JvmMoveTest extends OnThreeHosts {
     void rebalanceReportsAMoveInProgress() throws Exception {
         try (Breakpoint target = cluster.breakAt("node-1", Breakpoint.CREATE)) {
             post("/vms/x/migrate", Map.of("to", "node-1"));
-            await("the target creates the VM", target::isReached);
+            eventually("the target creates the VM", target::isReached);
             String plan = user.out("rebalance --dry-run");
             assertTrue(plan.matches("(?s)[xyz] is already moving to node-1\n.*"), plan);
         }

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.jvm;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -32,7 +33,7 @@ class JvmReplicationTest extends OnThreeHosts {
         assertEquals("first\nmigrated\nadopted\n", shell("db", "cat /data/rows"));
         assertEquals("local\n", shell("db", "cat /note"));
         cluster.startNode("node-3");
-        await(
+        eventually(
                 "node-3 has deleted its stale volume",
                 () -> Files.notExists(cluster.member("node-3").data().resolve("volumes/rows")));
     }
@@ -57,7 +58,7 @@ class JvmReplicationTest extends OnThreeHosts {
 
         cluster.loseHost("node-3");
         for (String vm : List.of("kept", "disposable", "copy")) {
-            await(vm + " has failed over", () -> !user.of(vm, "host").equals("node-3"));
+            eventually(vm + " has failed over", () -> !user.of(vm, "host").equals("node-3"));
         }
         assertEquals("first\n", shell("kept", "cat /rows"));
         assertEquals("first\nsecond\n", shell("copy", "cat /rows"));
@@ -73,16 +74,15 @@ class JvmReplicationTest extends OnThreeHosts {
         user.with("deploy", file.formatted(", restartFrom: image")).ok();
         shell("db", "echo first >/rows; sync");
         user.with("deploy", file.formatted("")).ok();
-        await(
-                "the cluster lists db",
-                () -> user.get("/cluster").at("/withoutCopies/0").asText().equals("db"));
+        eventually(() ->
+                assertEquals("db", user.get("/cluster").at("/withoutCopies/0").asText()));
         assertTrue(user.out("explain db").contains("They get copies at its next start"));
 
         user.out("restart db");
         user.awaitFailoverReady("db");
         assertEquals(0, user.get("/cluster").path("withoutCopies").size());
         cluster.loseHost("node-2");
-        await("db has failed over", () -> !user.of("db", "host").equals("node-2"));
+        eventually("db has failed over", () -> !user.of("db", "host").equals("node-2"));
         assertEquals("first\n", shell("db", "cat /rows"));
     }
 }

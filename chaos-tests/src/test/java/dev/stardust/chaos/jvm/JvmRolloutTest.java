@@ -1,6 +1,6 @@
 package dev.stardust.chaos.jvm;
 
-import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -32,9 +32,9 @@ class JvmRolloutTest extends OnThreeHosts {
     }
 
     private void awaitNewVersion(String vm) {
-        await(vm + " runs the new version", () -> assertDoesNotThrow(() -> user.type("exec " + vm + " cat /boots"))
-                .out()
-                .contains("b"));
+        eventually(
+                vm + " runs the new version",
+                () -> user.type("exec " + vm + " cat /boots").out().contains("b"));
     }
 
     private String boots(String vm) throws Exception {
@@ -55,7 +55,7 @@ class JvmRolloutTest extends OnThreeHosts {
         Cli.Answer answer = deploy("b", "maxUnavailable: 1", 1, HELD);
 
         assertTrue(answer.code() == 6 && answer.err().contains("its health check is failing"), answer::toString);
-        await("web-1 is healthy again", () -> user.of("web-1", "health").equals("healthy"));
+        eventually("web-1 is healthy again", () -> user.of("web-1", "health").equals("healthy"));
         assertBoots("aba", "a", "a");
     }
 

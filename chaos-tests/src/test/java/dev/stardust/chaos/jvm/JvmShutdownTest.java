@@ -32,7 +32,7 @@ class JvmShutdownTest extends OnThreeHosts {
         closeOtherHosts();
         run("paused", "--restart never");
         run("once", "--rm");
-        run("unwanted", "--restart always");
+        run("unwanted", "--restart always --durability local");
         user.out(RUN_DEAF);
         user.out("pause paused");
         assertEquals(

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.jvm;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -46,7 +47,7 @@ class JvmStandbyTest extends OnThreeHosts {
     }
 
     private void awaitCopiesOn(String... hosts) {
-        await("the copies are on " + List.of(hosts), () -> copies().equals(List.of(hosts)));
+        eventually("the copies are on " + List.of(hosts), () -> copies().equals(List.of(hosts)));
     }
 
     private void writeBulk(boolean keepsRunning) throws Exception {
@@ -61,7 +62,7 @@ class JvmStandbyTest extends OnThreeHosts {
     void aMoveFillsItsCopyWithinItsLimitAndReportsThat(boolean live) throws Exception {
         writeBulk(live);
         Future<Cli.Answer> slow = inBackground(() -> user.type("migrate db --to node-1 --bandwidth 1"));
-        await("the move shows its progress", () -> {
+        eventually("the move shows its progress", () -> {
             int percent =
                     user.get("/overview").at("/moves/0/progress/going/percent").asInt();
             return slow.isDone() || (percent > 0 && percent < 50);
@@ -82,7 +83,7 @@ class JvmStandbyTest extends OnThreeHosts {
         String report = user.out("migrate db --to node-1");
         Matcher sent = Pattern.compile("([0-9]+)[.0-9]* MiB").matcher(report);
         assertTrue(sent.find() && Integer.parseInt(sent.group(1)) >= DATA_MIB / 2, report);
-        await("two standbys are left", () -> copies().size() == 3);
+        eventually("two standbys are left", () -> copies().size() == 3);
         if (!live) {
             user.out("start db");
         }
@@ -106,6 +107,8 @@ class JvmStandbyTest extends OnThreeHosts {
                 placed.get().err().contains("node-3 has not reported since"),
                 placed.get().err());
         cluster.startNode("node-3");
+        cluster.startNode("node-4");
+        user.settle();
         user.out(RUN + "web --host node-3 app sleep 100000");
     }
 

@@ -2,15 +2,11 @@ package dev.stardust.chaos.jvm;
 
 import dev.stardust.chaos.Operator;
 import dev.stardust.cluster.background.Background;
-import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
 import java.nio.file.Path;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
-import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -59,19 +55,7 @@ abstract class OnThreeHosts {
         for (Member host : cluster.members()) {
             user.out("node ready " + host.name());
         }
-        await("the hosts have saved what their VMs left behind", () -> Picture.of(
-                        cluster.registry("node-1").now())
-                .all(Kind.LEFT_BEHIND)
-                .isEmpty());
-        removeAll("deployment ls -q", "deployment rm --force ");
-        removeAll("ps -a -q", "rm --force ");
-        removeAll("volume ls -q", "volume rm ");
-    }
-
-    private void removeAll(String list, String remove) throws Exception {
-        for (String name : user.out(list).lines().toList()) {
-            user.out(remove + name);
-        }
+        user.removeEverything();
     }
 
     @AfterAll
@@ -96,9 +80,5 @@ abstract class OnThreeHosts {
         FutureTask<T> task = new FutureTask<>(work);
         Background.shared().run("test", task);
         return task;
-    }
-
-    static void await(String what, BooleanSupplier condition) {
-        LocalCluster.await(what, Operator.LIMIT_MS, condition);
     }
 }

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.lab;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -9,7 +10,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -94,22 +94,14 @@ class ConsoleProcessTest {
                 .inheritIO()
                 .start();
         try {
-            await("the process is there", () -> Files.exists(pidFile));
+            eventually("the process is there", () -> Files.exists(pidFile));
             ProcessHandle started = ProcessHandle.of(
                             Long.parseLong(Files.readString(pidFile).strip()))
                     .orElseThrow();
             jvm.destroyForcibly();
-            await("the process is gone", () -> !started.isAlive());
+            eventually("the process is gone", () -> !started.isAlive());
         } finally {
             jvm.destroyForcibly();
-        }
-    }
-
-    private static void await(String what, BooleanSupplier condition) throws InterruptedException {
-        long deadline = System.nanoTime() + Duration.ofSeconds(30).toNanos();
-        while (!condition.getAsBoolean()) {
-            assertTrue(System.nanoTime() < deadline, "not within 30 s: " + what);
-            Thread.sleep(20);
         }
     }
 

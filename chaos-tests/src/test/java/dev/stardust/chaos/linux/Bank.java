@@ -1,9 +1,10 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.stardust.chaos.Operator;
-import dev.stardust.ops.demo.LocalCluster;
+import java.time.Duration;
 import java.util.List;
 import java.util.stream.IntStream;
 
@@ -70,17 +71,18 @@ record Bank(Operator user, String deployment) {
     }
 
     /** Fails unless money arrives everywhere over the first connections, and none is lost or duplicated. */
-    void audit(int limitMs) {
+    void audit() {
+        Duration limit = Duration.ofMillis(Operator.LIMIT_MS);
         List<Books> before = books();
-        LocalCluster.await("money arrives at each branch of " + deployment, limitMs, () -> {
+        eventually(limit, "money arrives at each branch of " + deployment, () -> {
             List<Books> now = books();
             return IntStream.range(0, now.size())
                     .allMatch(i -> now.get(i).received() > before.get(i).received());
         });
         onAll("touch /tmp/hold");
-        LocalCluster.await(
+        eventually(
+                limit,
                 "the total of " + deployment + " is right",
-                limitMs,
                 () -> books().stream()
                                 .mapToLong(books -> books.received() - books.sent())
                                 .sum()
@@ -88,9 +90,5 @@ record Bank(Operator user, String deployment) {
         assertEquals(
                 List.of(1L, 1L, 1L), books().stream().map(Books::connections).toList());
         onAll("rm /tmp/hold");
-    }
-
-    void audit() {
-        audit(Operator.LIMIT_MS);
     }
 }

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -13,13 +14,17 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Runs a web tier and a database on the cluster network of three hosts, and disturbs them while clients write rows. */
 @Tag("linux-portable")
 @Timeout(900)
+@ExtendWith(SharedCluster.class)
+@Order(3)
 class ClusterNetworkTest {
     /** Each replica of web passes one row to db, which stores and returns it. */
     private static final String SHOP =
@@ -57,12 +62,10 @@ class ClusterNetworkTest {
             """;
 
     @Test
-    void applicationServesThroughMovesUpdatesAndFailures() throws Exception {
-        try (NetworkHosts hosts = new NetworkHosts(1);
+    void applicationServesThroughMovesUpdatesAndFailures(NetworkHosts hosts) throws Exception {
+        try (hosts;
                 RowWriter writer = new RowWriter()) {
-            Operator user = hosts.start();
-            SmallKernel.buildBusybox(Cli.of(user.nodes(), user.at()));
-            hosts.on("node-1", "iptables -P FORWARD DROP"); // As Docker and ufw do.
+            Operator user = hosts.user();
             user.with("deploy", SHOP.formatted(1)).ok();
             String address = user.of("db", "address");
             awaitPort(hosts, "node-1", 8080);
@@ -89,8 +92,7 @@ class ClusterNetworkTest {
 
             user.awaitFailoverReady("db");
             LocalCluster.killHost(hosts.member("node-3"));
-            LocalCluster.await("db has failed over", Operator.LIMIT_MS, () -> !user.of("db", "host")
-                    .equals("node-3"));
+            eventually("db has failed over", () -> !user.of("db", "host").equals("node-3"));
             awaitPort(hosts, "node-1", 8080);
             assertEquals(address, user.of("db", "address"));
             user.shell("db", "cat /data/rows").lines().forEach(lost::remove);
@@ -107,7 +109,7 @@ class ClusterNetworkTest {
 
     /** Waits until a port on a host's loopback address returns a line. */
     private static void awaitPort(NetworkHosts hosts, String host, int port) {
-        LocalCluster.await("port " + port + " answers on " + host, Operator.LIMIT_MS, () -> echo(hosts, host, port)
+        eventually("port " + port + " answers on " + host, () -> echo(hosts, host, port)
                 .equals("ping\n"));
     }
 
@@ -176,9 +178,9 @@ class ClusterNetworkTest {
             assertNotEquals(0, clash.code());
             assertTrue(clash.err().contains("10.212.7.0/24") && clash.err().contains("network-subnet"), clash.err());
             hosts.on("node-1", "ip route del 10.212.7.0/24");
-            LocalCluster.await("node-1 has no clash", Operator.LIMIT_MS, () -> !user.get("/networks/lan")
-                    .toString()
-                    .contains("overlaps"));
+            eventually(
+                    "node-1 has no clash",
+                    () -> !user.get("/networks/lan").toString().contains("overlaps"));
             user.out(run);
             awaitPort(hosts, "node-2", 7001);
             assertEquals(
@@ -210,7 +212,7 @@ class ClusterNetworkTest {
             writer.assertUnharmedBy("the start");
             hosts.typeOn("node-1", "cluster secure");
             writer.assertUnharmedBy("the switch to TLS");
-            LocalCluster.await("the tunnel is encrypted", Operator.LIMIT_MS, () -> hosts.on(
+            eventually("the tunnel is encrypted", () -> hosts.on(
                             "node-1",
                             "nsenter --net=/run/netns/stardust-$(ip -o link | grep -o 'sdu[0-9a-f]*' | cut -c 4-) wg show all latest-handshakes")
                     .lines()

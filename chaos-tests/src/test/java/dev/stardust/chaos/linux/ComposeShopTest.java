@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 
@@ -9,11 +10,11 @@ import dev.stardust.chaos.bench.ShopImages;
 import dev.stardust.ops.demo.LocalCluster;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Timeout;
@@ -27,7 +28,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ComposeShopTest {
 
     /** Emulated guests need minutes to start PostgreSQL. */
-    private static final int LIMIT_MS = 600_000;
+    private static final Duration LIMIT = Duration.ofMinutes(10);
 
     private final Set<String> accepted = new TreeSet<>();
     private NetworkHosts hosts;
@@ -81,7 +82,7 @@ class ComposeShopTest {
                 user.awaitFailoverReady(vm);
             }
             LocalCluster.killHost(hosts.member(dead));
-            await("the database has failed over", () -> !user.of("shop-db", "host")
+            eventually(LIMIT, "the database has failed over", () -> !user.of("shop-db", "host")
                     .equals(dead));
             assertTakesOrders("the death of a host");
 
@@ -126,15 +127,13 @@ class ComposeShopTest {
     /** A new order passes through all five services, and no earlier one is lost. */
     private void assertTakesOrders(String step) {
         String item = "item" + accepted.size();
-        await("an order is accepted after " + step, () -> get("order?" + item).equals("accepted\n"));
+        eventually(LIMIT, "an order is accepted after " + step, () -> get("order?" + item)
+                .equals("accepted\n"));
         accepted.add(item);
-        await(
+        eventually(
+                LIMIT,
                 "all orders are stored after " + step,
                 () -> get("orders").lines().toList().equals(List.copyOf(accepted)));
         System.out.println(java.time.LocalTime.now(java.time.ZoneOffset.UTC) + ": the shop works after " + step);
-    }
-
-    private static void await(String what, BooleanSupplier condition) {
-        LocalCluster.await(what, LIMIT_MS, condition);
     }
 }

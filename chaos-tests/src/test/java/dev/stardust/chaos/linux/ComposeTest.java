@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -7,7 +8,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.Operator;
 import dev.stardust.chunk.manifest.Sha256;
-import dev.stardust.ops.demo.LocalCluster;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -19,13 +19,17 @@ import java.util.Random;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Deploys and changes a small Compose project on three hosts. Its database is a VM, and its other services are containers. */
 @Tag("linux-portable")
 @Timeout(900)
+@ExtendWith(SharedCluster.class)
+@Order(1)
 class ComposeTest {
     private static final String PASSWORD = "correct-horse";
     private static final String PROJECT =
@@ -97,79 +101,75 @@ class ComposeTest {
     private Path directory;
 
     @Test
-    void deploysUpdatesStopsAndRemovesAProject() throws Exception {
-        try (NetworkHosts hosts = new NetworkHosts(7)) {
-            begin(hosts);
-            SmallKernel.buildBusybox(cli);
-            Files.writeString(directory.resolve(".env"), "\uFEFFexport PASSWORD=\"" + PASSWORD + "\"\r\n");
-            Files.writeString(Files.createDirectory(directory.resolve("site")).resolve("name"), "first\n");
-            byte[] large = new byte[100_000];
-            new Random(1).nextBytes(large);
-            Files.write(directory.resolve("site/large"), large);
-            write(PROJECT.formatted(3, 1));
+    void deploysUpdatesStopsAndRemovesAProject(NetworkHosts hosts) throws Exception {
+        begin(hosts);
+        Files.writeString(directory.resolve(".env"), "\uFEFFexport PASSWORD=\"" + PASSWORD + "\"\r\n");
+        Files.writeString(Files.createDirectory(directory.resolve("site")).resolve("name"), "first\n");
+        byte[] large = new byte[100_000];
+        new Random(1).nextBytes(large);
+        Files.write(directory.resolve("site/large"), large);
+        write(PROJECT.formatted(3, 1));
 
-            assertContains(run("deploy"), 3, "stardust secret set token");
-            assertTrue(setSecret("token", "one\n").err().contains("cluster export-key"));
-            assertContains(
-                    run("deploy"),
-                    6,
-                    "my-app-db-schema: the job failed: the command exited with code 3",
-                    "\n  migrated",
-                    "halted");
-            assertEquals("my-app-db\nmy-app-db-schema\n", user.out("ps -q"));
+        assertContains(run("deploy"), 3, "stardust secret set token");
+        assertTrue(setSecret("token", "one\n").err().contains("cluster export-key"));
+        assertContains(
+                run("deploy"),
+                6,
+                "my-app-db-schema: the job failed: the command exited with code 3",
+                "\n  migrated",
+                "halted");
+        assertEquals("my-app-db\nmy-app-db-schema\n", user.out("ps -q"));
 
-            write(PROJECT.formatted(0, 1));
-            run("deploy").ok();
-            assertEquals(
-                    PASSWORD + " one first seed " + ContainerArchive.sha256(large) + "\n",
-                    user.shell(
-                            "my-app-db",
-                            "echo $PASSWORD $(cat /run/secrets/token /dev/null) $(cat /etc/site/name /data/seed) $(busybox sha256sum </etc/site/large | cut -c-64)"));
-            assertEquals(
-                    "400 1000 first\n",
-                    user.shell("my-app-web-2", "echo $(busybox stat -c '%a %u' /etc/new/name) $(cat /etc/new/name)"));
-            assertTrue(user.out("logs --deployment my-app").contains("my-app-web-2     | web 1\n"));
-            assertFalse(run("deploy", "--dry-run").ok().out().contains("restart"));
+        write(PROJECT.formatted(0, 1));
+        run("deploy").ok();
+        assertEquals(
+                PASSWORD + " one first seed " + ContainerArchive.sha256(large) + "\n",
+                user.shell(
+                        "my-app-db",
+                        "echo $PASSWORD $(cat /run/secrets/token /dev/null) $(cat /etc/site/name /data/seed) $(busybox sha256sum </etc/site/large | cut -c-64)"));
+        assertEquals(
+                "400 1000 first\n",
+                user.shell("my-app-web-2", "echo $(busybox stat -c '%a %u' /etc/new/name) $(cat /etc/new/name)"));
+        assertTrue(user.out("logs --deployment my-app").contains("my-app-web-2     | web 1\n"));
+        assertFalse(run("deploy", "--dry-run").ok().out().contains("restart"));
 
-            assertCanaryIsHeld();
-            assertTrue(setSecret("token", "two").out().contains("restarted my-app-db\n"));
-            assertEquals("two", user.shell("my-app-db", "cat /run/secrets/token"));
-            user.type("secret rm token").refused(4, "VM my-app-db uses it");
+        assertCanaryIsHeld();
+        assertTrue(setSecret("token", "two").out().contains("restarted my-app-db\n"));
+        assertEquals("two", user.shell("my-app-db", "cat /run/secrets/token"));
+        user.type("secret rm token").refused(4, "VM my-app-db uses it");
 
-            for (String shown : List.of(
-                    "plan " + file(),
-                    "convert " + file(),
-                    "inspect my-app-db",
-                    "events",
-                    "logs --deployment my-app",
-                    "deployment history -o json my-app",
-                    "secret ls -o json")) {
-                assertFalse(user.type(shown).ok().toString().contains(PASSWORD), shown);
-            }
-            assertEquals(
-                    "",
-                    hosts.on(
-                            "node-1",
-                            "grep -rlaF " + PASSWORD + " " + user.at().data() + "/records "
-                                    + user.at().data() + "/raft* || true"));
-
-            user.out("deployment stop my-app");
-            assertEquals("", user.out("ps -q --filter state=running"));
-            assertTrue(user.get("/vms/my-app-web-1").path("reason").asText().contains("requested by"));
-            user.out("deployment rm my-app");
-            user.out("secret rm token");
-            assertEquals("my-app-db.data\n", user.out("volume ls -q"));
-            assertEquals(
-                    1L << 40,
-                    user.get("/volumes/my-app-db.data").path("sizeBytes").asLong());
-
-            write(STORES.formatted("db", 2));
-            assertTrue(run("convert").ok().out().contains("name: db.var-cache\n"));
-
-            assertBoundDirectoryBecomesASharedVolume();
-            assertARollbackLeavesAKeptFileAlone();
-            assertWritesToACopyAreNotDiscarded();
+        for (String shown : List.of(
+                "plan " + file(),
+                "convert " + file(),
+                "inspect my-app-db",
+                "events",
+                "logs --deployment my-app",
+                "deployment history -o json my-app",
+                "secret ls -o json")) {
+            assertFalse(user.type(shown).ok().toString().contains(PASSWORD), shown);
         }
+        assertEquals(
+                "",
+                hosts.on(
+                        "node-1",
+                        "grep -rlaF " + PASSWORD + " " + user.at().data() + "/records "
+                                + user.at().data() + "/raft* || true"));
+
+        user.out("deployment stop my-app");
+        assertEquals("", user.out("ps -q --filter state=running"));
+        assertTrue(user.get("/vms/my-app-web-1").path("reason").asText().contains("requested by"));
+        user.out("deployment rm my-app");
+        user.out("secret rm token");
+        assertEquals("my-app-db.data\n", user.out("volume ls -q"));
+        assertEquals(
+                1L << 40, user.get("/volumes/my-app-db.data").path("sizeBytes").asLong());
+
+        write(STORES.formatted("db", 2));
+        assertTrue(run("convert").ok().out().contains("name: db.var-cache\n"));
+
+        assertBoundDirectoryBecomesASharedVolume();
+        assertARollbackLeavesAKeptFileAlone();
+        assertWritesToACopyAreNotDiscarded();
     }
 
     private void assertBoundDirectoryBecomesASharedVolume() throws Exception {
@@ -261,105 +261,98 @@ class ComposeTest {
 
     @Test
     @Tag("soak")
-    void rollsBackCanariesAndKeepsDataAcrossImagesStopsAndMoves() throws Exception {
-        try (NetworkHosts hosts = new NetworkHosts(7)) {
-            begin(hosts);
-            SmallKernel.buildBusybox(cli);
-            Files.writeString(directory.resolve(".env"), "PASSWORD=" + PASSWORD);
-            Files.writeString(Files.createDirectory(directory.resolve("site")).resolve("name"), "first\n");
-            byte[] large = new byte[3 << 20];
-            new Random(1).nextBytes(large);
-            Files.write(directory.resolve("site/large"), large);
-            setSecret("token", "one");
-            write(PROJECT.formatted(0, 1));
-            run("deploy").ok();
+    void rollsBackCanariesAndKeepsDataAcrossImagesStopsAndMoves(NetworkHosts hosts) throws Exception {
+        begin(hosts);
+        Files.writeString(directory.resolve(".env"), "PASSWORD=" + PASSWORD);
+        Files.writeString(Files.createDirectory(directory.resolve("site")).resolve("name"), "first\n");
+        byte[] large = new byte[3 << 20];
+        new Random(1).nextBytes(large);
+        Files.write(directory.resolve("site/large"), large);
+        setSecret("token", "one");
+        write(PROJECT.formatted(0, 1));
+        run("deploy").ok();
 
-            Files.writeString(directory.resolve("site/name"), "second\n");
-            run("deploy").ok();
-            assertEquals("second\n", user.shell("my-app-web-1", "cat /etc/new/name"));
-            user.out("deployment rollback my-app");
-            assertEquals(
-                    "first\nfirst\n",
-                    user.shell("my-app-web-1", "cat /etc/new/name") + awaitShell("my-app-db", "cat /etc/site/name"));
-            user.type("inspect my-app-web-s1").refused(3);
-            user.type("deployment promote my-app").refused(4, "no held update");
-            Files.writeString(directory.resolve("site/name"), "first\n");
+        Files.writeString(directory.resolve("site/name"), "second\n");
+        run("deploy").ok();
+        assertEquals("second\n", user.shell("my-app-web-1", "cat /etc/new/name"));
+        user.out("deployment rollback my-app");
+        assertEquals(
+                "first\nfirst\n",
+                user.shell("my-app-web-1", "cat /etc/new/name") + awaitShell("my-app-db", "cat /etc/site/name"));
+        user.type("inspect my-app-web-s1").refused(3);
+        user.type("deployment promote my-app").refused(4, "no held update");
+        Files.writeString(directory.resolve("site/name"), "first\n");
 
-            write(PROJECT.formatted(3, 2));
-            assertContains(run("deploy"), 6, "halted");
-            user.type("deployment scale my-app web=3").refused(4, "has halted");
-            setSecret("token", "halted");
-            assertEquals("halted", awaitShell("my-app-db", "cat /run/secrets/token"));
-            assertEquals(
-                    "halted",
-                    user.get("/deployments/my-app").at("/summary/status").asText());
-            String rollback = user.type("deployment rollback my-app").ok().err();
-            assertFalse(rollback.contains("running the job"), rollback);
-            assertEquals("1 1", versions("1", "2"));
-            setSecret("token", "one");
-            write(PROJECT.formatted(0, 1));
+        write(PROJECT.formatted(3, 2));
+        assertContains(run("deploy"), 6, "halted");
+        user.type("deployment scale my-app web=3").refused(4, "has halted");
+        setSecret("token", "halted");
+        assertEquals("halted", awaitShell("my-app-db", "cat /run/secrets/token"));
+        assertEquals(
+                "halted", user.get("/deployments/my-app").at("/summary/status").asText());
+        String rollback = user.type("deployment rollback my-app").ok().err();
+        assertFalse(rollback.contains("running the job"), rollback);
+        assertEquals("1 1", versions("1", "2"));
+        setSecret("token", "one");
+        write(PROJECT.formatted(0, 1));
 
-            user.out("migrate my-app-db --to " + (user.of("my-app-db", "host").equals("node-2") ? "node-3" : "node-2"));
-            assertEquals(
-                    PASSWORD + " one 3145728\n",
-                    user.shell("my-app-db", "echo $PASSWORD $(cat /run/secrets/token) $(wc -c </etc/site/large)"));
-            user.type("pack my-app-db -o " + directory.resolve("db.smolmachine"))
-                    .refused(6, "this cluster's secrets");
-            user.out("snapshot create my-app-db --name before");
+        user.out("migrate my-app-db --to " + (user.of("my-app-db", "host").equals("node-2") ? "node-3" : "node-2"));
+        assertEquals(
+                PASSWORD + " one 3145728\n",
+                user.shell("my-app-db", "echo $PASSWORD $(cat /run/secrets/token) $(wc -c </etc/site/large)"));
+        user.type("pack my-app-db -o " + directory.resolve("db.smolmachine")).refused(6, "this cluster's secrets");
+        user.out("snapshot create my-app-db --name before");
 
-            user.shell("my-app-db", "echo changed >/data/seed");
-            user.shell("my-app-web-2", "touch /old");
-            loadStore("other seed");
-            run("deploy").ok();
-            user.out("deployment promote my-app");
-            assertEquals("changed\n", user.shell("my-app-db", "cat /data/seed"));
-            assertEquals("", user.shell("my-app-web-2", "ls /old 2>/dev/null; true"));
+        user.shell("my-app-db", "echo changed >/data/seed");
+        user.shell("my-app-web-2", "touch /old");
+        loadStore("other seed");
+        run("deploy").ok();
+        user.out("deployment promote my-app");
+        assertEquals("changed\n", user.shell("my-app-db", "cat /data/seed"));
+        assertEquals("", user.shell("my-app-web-2", "ls /old 2>/dev/null; true"));
 
-            user.out("deployment stop my-app");
-            assertTrue(setSecret("token", "two").err().contains("my-app-db gets the new value at its next start"));
-            String start = user.type("deployment start my-app").ok().err();
-            assertTrue(start.contains("my-app-db-schema has completed"), start);
-            assertEquals("two", user.shell("my-app-db", "cat /run/secrets/token"));
-            user.out("deployment scale my-app web=3");
-            assertEquals("1 1", versions("1", "3"));
-            run("deploy").ok();
-            assertEquals("stopped", user.of("my-app-web-3", "state"));
+        user.out("deployment stop my-app");
+        assertTrue(setSecret("token", "two").err().contains("my-app-db gets the new value at its next start"));
+        String start = user.type("deployment start my-app").ok().err();
+        assertTrue(start.contains("my-app-db-schema has completed"), start);
+        assertEquals("two", user.shell("my-app-db", "cat /run/secrets/token"));
+        user.out("deployment scale my-app web=3");
+        assertEquals("1 1", versions("1", "3"));
+        run("deploy").ok();
+        assertEquals("stopped", user.of("my-app-web-3", "state"));
 
-            user.shell("my-app-web-1", "touch /tmp/sick");
-            user.await("/vms/my-app-web-1", "health", "unhealthy");
-            user.shell("my-app-web-1", "rm /tmp/sick"); // The file is still there, so the service was not restarted.
-            user.await("/vms/my-app-web-1", "health", "healthy");
+        user.shell("my-app-web-1", "touch /tmp/sick");
+        user.await("/vms/my-app-web-1", "health", "unhealthy");
+        user.shell("my-app-web-1", "rm /tmp/sick"); // The file is still there, so the service was not restarted.
+        user.await("/vms/my-app-web-1", "health", "healthy");
 
-            Cli.of(user.nodes(), user.at())
-                    .run(
-                            "run",
-                            "-d",
-                            "--runtime",
-                            "container",
-                            "--name",
-                            "alone",
-                            "--secret",
-                            "token",
-                            "box",
-                            "sleep",
-                            "9999")
-                    .ok();
-            assertTrue(setSecret("token", "three").out().contains("restarted alone, my-app-db"));
-            LocalCluster.await(
-                    "the new secret has arrived", Operator.LIMIT_MS, () -> shell("alone", "cat /run/secrets/token")
-                            .equals("three"));
-        }
+        Cli.of(user.nodes(), user.at())
+                .run(
+                        "run",
+                        "-d",
+                        "--runtime",
+                        "container",
+                        "--name",
+                        "alone",
+                        "--secret",
+                        "token",
+                        "box",
+                        "sleep",
+                        "9999")
+                .ok();
+        assertTrue(setSecret("token", "three").out().contains("restarted alone, my-app-db"));
+        eventually("the new secret has arrived", () -> shell("alone", "cat /run/secrets/token")
+                .equals("three"));
     }
 
     @Test
     @Tag("soak")
-    void buildsImagesAndSharesDirectories() throws Exception {
-        try (NetworkHosts hosts = new NetworkHosts(7)) {
-            begin(hosts);
-            Files.copy(Path.of("/bin/busybox"), directory.resolve("busybox"), StandardCopyOption.COPY_ATTRIBUTES);
-            Files.writeString(
-                    directory.resolve("Dockerfile"),
-                    """
+    void buildsImagesAndSharesDirectories(NetworkHosts hosts) throws Exception {
+        begin(hosts);
+        Files.copy(Path.of("/bin/busybox"), directory.resolve("busybox"), StandardCopyOption.COPY_ATTRIBUTES);
+        Files.writeString(
+                directory.resolve("Dockerfile"),
+                """
                     FROM scratch
                     ARG WORD
                     ENV WORD=$WORD
@@ -367,57 +360,53 @@ class ComposeTest {
                     HEALTHCHECK --interval=1s CMD ["/bin/busybox", "true"]
                     CMD ["/bin/busybox", "sh", "-c", "echo $WORD >/out/word; exec /bin/busybox sleep 9999"]
                     """);
-            Files.writeString(
-                    directory.resolve("storage.conf"),
-                    "[storage]\ndriver = \"vfs\"\nrunroot = \"%s/run\"\ngraphroot = \"%1$s/graph\"\n"
-                            .formatted(user.nodes().folder()));
-            String project =
-                    "name: built\nservices: {app: {build: {args: {WORD: %s}}, stop_grace_period: 1s, volumes: ['./out:/out']}}";
-            write(project.formatted("one"));
+        Files.writeString(
+                directory.resolve("storage.conf"),
+                "[storage]\ndriver = \"vfs\"\nrunroot = \"%s/run\"\ngraphroot = \"%1$s/graph\"\n"
+                        .formatted(user.nodes().folder()));
+        String project =
+                "name: built\nservices: {app: {build: {args: {WORD: %s}}, stop_grace_period: 1s, volumes: ['./out:/out']}}";
+        write(project.formatted("one"));
 
-            assertContains(
-                    cli.withVariables(Map.of("PATH", "/nonexistent")).run("deploy", file()), 6, "apt install buildah");
-            cli = cli.withVariables(Map.of(
-                    "CONTAINERS_STORAGE_CONF", directory.resolve("storage.conf").toString()));
-            assertTrue(run("plan", "--runtime", "container").ok().out().contains("app cannot migrate or fail over"));
-            run("deploy", "--runtime", "container").ok();
-            user.await("/vms/built-app", "health", "healthy");
-            assertEquals("one\n", Files.readString(directory.resolve("out/word")));
-            String again =
-                    run("deploy", "--runtime", "container", "--build").ok().err();
-            assertFalse(again.contains("restarting"), again);
+        assertContains(
+                cli.withVariables(Map.of("PATH", "/nonexistent")).run("deploy", file()), 6, "apt install buildah");
+        cli = cli.withVariables(Map.of(
+                "CONTAINERS_STORAGE_CONF", directory.resolve("storage.conf").toString()));
+        assertTrue(run("plan", "--runtime", "container").ok().out().contains("app cannot migrate or fail over"));
+        run("deploy", "--runtime", "container").ok();
+        user.await("/vms/built-app", "health", "healthy");
+        assertEquals("one\n", Files.readString(directory.resolve("out/word")));
+        String again = run("deploy", "--runtime", "container", "--build").ok().err();
+        assertFalse(again.contains("restarting"), again);
 
-            write(project.formatted("two"));
-            assertContains(run("deploy", "--runtime", "container", "--build"), 0, "with a fresh disk");
-            user.await("/vms/built-app", "health", "healthy");
-            assertEquals("two\n", Files.readString(directory.resolve("out/word")));
-        }
+        write(project.formatted("two"));
+        assertContains(run("deploy", "--runtime", "container", "--build"), 0, "with a fresh disk");
+        user.await("/vms/built-app", "health", "healthy");
+        assertEquals("two\n", Files.readString(directory.resolve("out/word")));
     }
 
     @Test
     @Tag("soak")
-    void replicasAndRenamedServicesKeepTheirVolumes() throws Exception {
-        try (NetworkHosts hosts = new NetworkHosts(7)) {
-            begin(hosts);
-            write(STORES.formatted("db", 2));
-            run("deploy", "--runtime", "container").ok();
-            awaitShell("stores-db-1", "echo one >/data/own");
-            awaitShell("stores-db-2", "echo two >/data/own");
-            user.out("deployment scale stores db=1");
-            user.out("rm stores-db-2");
-            user.out("deployment scale stores db=2");
-            assertEquals("two\n", awaitShell("stores-db-2", "cat /data/own"));
+    void replicasAndRenamedServicesKeepTheirVolumes(NetworkHosts hosts) throws Exception {
+        begin(hosts);
+        write(STORES.formatted("db", 2));
+        run("deploy", "--runtime", "container").ok();
+        awaitShell("stores-db-1", "echo one >/data/own");
+        awaitShell("stores-db-2", "echo two >/data/own");
+        user.out("deployment scale stores db=1");
+        user.out("rm stores-db-2");
+        user.out("deployment scale stores db=2");
+        assertEquals("two\n", awaitShell("stores-db-2", "cat /data/own"));
 
-            write(STORES.formatted("renamed", 2));
-            run("deploy", "--runtime", "container", "--prune").ok();
-            assertEquals("one\n", awaitShell("stores-renamed-1", "cat /data/own"));
-        }
+        write(STORES.formatted("renamed", 2));
+        run("deploy", "--runtime", "container", "--prune").ok();
+        assertEquals("one\n", awaitShell("stores-renamed-1", "cat /data/own"));
     }
 
     private void begin(NetworkHosts hosts) throws Exception {
-        user = hosts.start();
+        user = hosts.user();
         cli = Cli.of(user.nodes(), user.at());
-        directory = Files.createDirectory(user.nodes().folder().resolve("project"));
+        directory = Files.createTempDirectory(user.nodes().folder(), "project");
         loadStore("seed");
     }
 

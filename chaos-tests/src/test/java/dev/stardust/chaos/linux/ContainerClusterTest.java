@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -140,8 +141,7 @@ class ContainerClusterTest {
                     .directory(hosts.files().toFile())
                     .start();
             try {
-                LocalCluster.await("the program listens", Operator.LIMIT_MS, () -> External.run(
-                                60, onTarget.apply(List.of("ss", "-ltn")))
+                eventually("the program listens", () -> External.run(60, onTarget.apply(List.of("ss", "-ltn")))
                         .contains(":8099"));
                 String error = user.type("migrate web --to node-2").err();
                 assertTrue(error.contains("port 8099"), error);

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 
 import dev.stardust.chaos.Cli;
@@ -82,7 +83,7 @@ final class ContainerHosts implements AutoCloseable {
 
     /** Waits until these processes have exited. Orphans may stay zombies for a while. */
     static void awaitExit(List<ProcessHandle> processes) {
-        LocalCluster.await("the container's processes have exited", Operator.LIMIT_MS, () -> processes.stream()
+        eventually("the container's processes have exited", () -> processes.stream()
                 .allMatch(process -> process.info().command().isEmpty()));
     }
 
@@ -91,8 +92,7 @@ final class ContainerHosts implements AutoCloseable {
         String script = "grep -ls " + nodes.folder()
                 + " /sys/block/loop*/loop/backing_file; find /sys/fs/cgroup -name 'stardust-*-" + container
                 + ".*' 2>/dev/null; true";
-        LocalCluster.await("the loop devices and cgroups are gone", Operator.LIMIT_MS, () -> External.run(
-                        60, List.of("sh", "-c", script))
+        eventually("the loop devices and cgroups are gone", () -> External.run(60, List.of("sh", "-c", script))
                 .isBlank());
     }
 

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -14,7 +15,6 @@ import dev.stardust.chaos.everyday.Row;
 import dev.stardust.chunk.volume.DiskUsage;
 import dev.stardust.ops.demo.LocalCluster;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.math.BigInteger;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
@@ -75,14 +75,12 @@ class ContainersTest {
 
     /** Waits until the container's web server returns its /etc/passwd on the published port 8080. */
     static void awaitPage(String address) {
-        LocalCluster.await("the published port serves the page", Operator.LIMIT_MS, () -> {
+        eventually("the published port serves the page", () -> {
             try (Socket socket = new Socket(address, 8080)) {
                 socket.setSoTimeout(10_000);
                 socket.getOutputStream().write("GET /passwd HTTP/1.0\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
                 return new String(socket.getInputStream().readAllBytes(), StandardCharsets.US_ASCII)
                         .contains("ann:x:1000");
-            } catch (IOException e) {
-                throw new UncheckedIOException(e);
             }
         });
     }
@@ -147,9 +145,9 @@ class ContainersTest {
         long emptyBytes = DiskUsage.allocatedBytes(data.resolve("volumes/huge/delta"));
         assertTrue(emptyBytes < 64 << 20, emptyBytes + " bytes");
 
-        LocalCluster.await("the volume is reported as full", Operator.LIMIT_MS, () -> user.get("/usage/file-systems")
-                .toString()
-                .contains("\"usedPercent\":100"));
+        eventually(
+                "the volume is reported as full",
+                () -> user.get("/usage/file-systems").toString().contains("\"usedPercent\":100"));
         assertTrue(
                 user.out("volume ls").matches("(?s).*\nhuge [^\n]* 1% [^\n]*\n.*small [^\n]* 100% [^\n]*\n.*"),
                 user.out("volume ls"));
@@ -195,9 +193,8 @@ class ContainersTest {
                 new FutureTask<>(() -> user.type("snapshot create db --type disk --level 19"));
         new Thread(snapshot).start();
         user.await("/vms/db", "", "storing a snapshot, ");
-        LocalCluster.await(
+        eventually(
                 "the job has progress",
-                Operator.LIMIT_MS,
                 () -> user.get("/jobs?running=true").at("/0/done").asLong() > 0);
         JsonNode job = user.get("/jobs?running=true").get(0);
         assertTrue(job.path("total").asLong() > 75 << 20, job.toString());

@@ -2,8 +2,10 @@ package dev.stardust.chaos.linux;
 
 import static dev.stardust.chaos.linux.DashboardUser.box;
 import static dev.stardust.chaos.linux.DashboardUser.tile;
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
@@ -25,12 +27,15 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.ExtendWith;
 
-/** Operates a cluster of three hosts in Chromium. {@link DashboardShopTest} is the long form. */
+/** Operates a cluster of three hosts in Chromium. */
 @Tag("linux-portable")
 @Timeout(1200)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
+@ExtendWith(SharedCluster.class)
+@Order(5)
 class DashboardTest {
     private static final String MARKUP = "<img id=injected src=x>";
     private static final String FILE =
@@ -47,7 +52,7 @@ class DashboardTest {
             """
                     .replace("MARKUP", MARKUP);
 
-    private DashboardCluster cluster;
+    private ThreeHosts cluster;
     private Operator admin;
     private DashboardUser user;
     private Browser page;
@@ -55,9 +60,10 @@ class DashboardTest {
 
     @BeforeAll
     @Timeout(600)
-    void start() throws Exception {
-        cluster = new DashboardCluster();
-        admin = cluster.admin;
+    void start(ThreeHosts shared) throws Exception {
+        cluster = shared;
+        admin = cluster.user();
+        admin.out("cluster set rebalance off");
         user = new DashboardUser(admin.at());
         page = user.browser;
         link = user.signIn(admin);
@@ -80,7 +86,7 @@ class DashboardTest {
     @Order(0)
     void convertsAComposeFileInJsonAndShowsTheWarningsOfTheCluster() throws Exception {
         admin.out("image import --name pasted "
-                + ContainerArchive.write(cluster.nodes.folder().resolve("pasted.tar"), "{}"));
+                + ContainerArchive.write(cluster.nodes().folder().resolve("pasted.tar"), "{}"));
         user.go("deploy");
         page.fill(
                 "textarea",
@@ -101,7 +107,7 @@ class DashboardTest {
     void containerIsNotOfferedALiveMigration() throws Exception {
         ContainerRequirements.assumeContainers();
         admin.out("image import --name tiny "
-                + ContainerArchive.write(cluster.nodes.folder().resolve("tiny.tar"), "{}"));
+                + ContainerArchive.write(cluster.nodes().folder().resolve("tiny.tar"), "{}"));
         try {
             admin.out("run -d --name crate --memory 64MiB --runtime container tiny sleep 1d");
             page.await(tile("crate"), "64 MiB");
@@ -115,7 +121,6 @@ class DashboardTest {
     @Test
     @Order(2)
     void runsAnApplicationWithOnlyThePage() throws Exception {
-        SmallKernel.buildBusybox(cluster.cli());
         deploy();
         migrate();
         updateAndRollBack();
@@ -130,16 +135,11 @@ class DashboardTest {
         String session =
                 page.script("return sessionStorage.getItem('stardust-session')").asText();
         page.click(".account button", "Sign out");
-        for (Member node : cluster.nodes.members()) {
+        for (Member node : cluster.nodes().members()) {
             ApiClient copy = new ApiClient(node.address() + ":" + node.portBase(), session);
-            LocalCluster.await("the session has ended on " + node.name(), Operator.LIMIT_MS, () -> {
-                try {
-                    copy.get("/whoami");
-                    return false;
-                } catch (CliException e) {
-                    return e.getMessage().contains("signed out");
-                }
-            });
+            eventually(() -> assertTrue(assertThrows(CliException.class, () -> copy.get("/whoami"))
+                    .getMessage()
+                    .contains("signed out")));
         }
         page.open(link);
         page.await(".notice", "already used");
@@ -196,7 +196,7 @@ class DashboardTest {
     }
 
     private void awaitHistory(String vm, String host) {
-        LocalCluster.await("a measurement of " + vm, Operator.LIMIT_MS, () -> admin.get("/vms/" + vm + "/history")
+        eventually("a measurement of " + vm, () -> admin.get("/vms/" + vm + "/history")
                 .findValuesAsText("host")
                 .contains(host));
     }
@@ -242,12 +242,10 @@ class DashboardTest {
     }
 
     private void assertMarkupStaysText() throws Exception {
-        cluster.cli()
-                .run("snapshot", "create", "app-web-1", "--message", MARKUP)
-                .ok();
+        admin.cli().run("snapshot", "create", "app-web-1", "--message", MARKUP).ok();
         Path file = Files.writeString(
-                cluster.nodes.folder().resolve(MARKUP + ".yaml"), FILE.replace("count: 2", "count: 1"));
-        cluster.cli().run("deploy", file.toString()).ok();
+                cluster.nodes().folder().resolve(MARKUP + ".yaml"), FILE.replace("count: 2", "count: 1"));
+        admin.cli().run("deploy", file.toString()).ok();
         for (String view : List.of(
                 "vms/app-shell",
                 "vms/app-shell/logs",
@@ -325,7 +323,7 @@ class DashboardTest {
                             headers: {Authorization: 'Bearer ' + sessionStorage.getItem('stardust-session')}}).then(r => r.status)""")
                 .asInt();
         assertEquals(403, status);
-        user.signInAgain(Files.readString(cluster.nodes.tokenFile()).strip());
+        user.signInAgain(Files.readString(cluster.nodes().tokenFile()).strip());
         assertEquals(
                 List.of(),
                 page.consoleErrors().stream()
@@ -346,7 +344,7 @@ class DashboardTest {
     /** The page is served by a node that then loses its majority, stops, and returns. */
     private void assertRelayAndRecovery() throws Exception {
         Member first = admin.at();
-        Path token = Files.copy(cluster.nodes.tokenFile(), first.data().resolve("copied-token"));
+        Path token = Files.copy(cluster.nodes().tokenFile(), first.data().resolve("copied-token"));
         Process relay = new ProcessBuilder(Cli.command(
                         List.of(),
                         "ui",
@@ -363,16 +361,16 @@ class DashboardTest {
             page.open(relayed);
             page.await(".account", "Live from node-1");
 
-            LocalCluster.killNode(cluster.nodes.member("node-2"));
-            LocalCluster.killNode(cluster.nodes.member("node-3"));
+            LocalCluster.killNode(cluster.nodes().member("node-2"));
+            LocalCluster.killNode(cluster.nodes().member("node-3"));
             page.await("[data-connection=no-majority]", "cannot reach a majority");
             page.await("[data-connection=no-majority]", "probably node-2, node-3");
             LocalCluster.killNode(first);
             page.await("[data-connection=unreachable]", "does not respond");
             assertTrue(page.has(tile("app-shell"), ""));
 
-            cluster.nodes.start(first);
-            cluster.nodes.start(cluster.nodes.member("node-2"));
+            cluster.nodes().start(first);
+            cluster.nodes().start(cluster.nodes().member("node-2"));
             page.await(".account", "Live from node-1");
             page.await(".problem", "node-3");
         } finally {

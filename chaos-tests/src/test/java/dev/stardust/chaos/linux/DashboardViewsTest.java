@@ -1,5 +1,8 @@
 package dev.stardust.chaos.linux;
 
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.Operator;
 import dev.stardust.ops.demo.LocalCluster;
@@ -14,6 +17,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Checks every view of the dashboard, empty, busy and broken, in both themes and at both widths. The screenshots go to
@@ -38,15 +42,16 @@ class DashboardViewsTest {
               - {name: db, memory: 256MiB, args: ws_mib=96 rate_mibs=1}
             """;
 
-    private DashboardCluster cluster;
+    private ThreeHosts cluster;
     private Operator admin;
     private DashboardUser user;
 
     @BeforeEach
     void start() throws Exception {
         Files.createDirectories(SCREENSHOTS);
-        cluster = new DashboardCluster();
-        admin = cluster.admin;
+        cluster = ThreeHosts.start();
+        admin = cluster.user();
+        admin.out("cluster set rebalance off");
         user = new DashboardUser(admin.at());
         user.signIn(admin);
     }
@@ -81,7 +86,7 @@ class DashboardViewsTest {
         user.assertNoConsoleErrors();
 
         String lost = admin.of("shop-cache-1", "host").equals("node-1") ? "shop-cache-2" : "shop-cache-1";
-        Member dead = cluster.nodes.member(admin.of(lost, "host"));
+        Member dead = cluster.nodes().member(admin.of(lost, "host"));
         LocalCluster.killHost(dead);
         user.browser.await(".host.dead", "");
         user.browser.await(".problem", lost);
@@ -103,6 +108,50 @@ class DashboardViewsTest {
         look("empty-sign-in");
     }
 
+    /** Uses the actions that {@link DashboardTest} does not. */
+    @Test
+    void storesASecretOpensAProjectPromotesACanaryAndEndsADrain(@TempDir Path directory) throws Exception {
+        user.go("secrets");
+        user.press("Create");
+        user.browser.fill("dialog [name=name]", "db-password");
+        user.browser.fill("dialog [name=value]", "a password");
+        user.confirm();
+        user.awaitTask();
+        assertEquals("db-password\n", admin.out("secret ls -q"));
+
+        admin.out("image import --name box " + ContainerArchive.write(directory.resolve("box.tar"), "{}"));
+        Path project = Files.createDirectory(directory.resolve("site"));
+        Files.writeString(project.resolve("key"), "x");
+        Files.writeString(
+                project.resolve("compose.yaml"),
+                "{services: {web: {image: box, configs: [key]}}, configs: {key: {file: ./key}}}");
+        user.go("deploy");
+        user.browser.type("input[name=project]", project.toString());
+        user.awaitTask();
+        String text = user.browser
+                .script("return document.querySelector('textarea').value")
+                .asText();
+        assertTrue(text.contains("box"), text);
+
+        String file =
+                "{name: app, update: {canary: 1, healthyS: 0}, vms: [{name: web, count: 2, memory: 32MiB, args: rate_mibs=0 seed=%d}]}";
+        admin.with("deploy", file.formatted(1)).ok();
+        admin.with("deploy", file.formatted(2)).ok();
+        user.go("deployments/app");
+        user.browser.await(".notice", "The canaries run the new revision");
+        user.assertSound();
+        user.press("Promote");
+        user.awaitTask();
+        admin.await("/vms/web-2", "args", "seed=2");
+
+        admin.out("drain node-3 --watch");
+        user.go("hosts/node-3");
+        user.press("Accept VMs");
+        user.awaitTask();
+        admin.out("run --name back --host node-3 --memory 32MiB --args rate_mibs=0");
+        user.assertNoConsoleErrors();
+    }
+
     /** {@code scripts/dashboard-image.sh} copies this screenshot into the manual. */
     @Test
     void aMigrationIsSeenMoving() throws Exception {
@@ -118,12 +167,12 @@ class DashboardViewsTest {
     }
 
     private void fill() throws Exception {
-        SmallKernel.buildBusybox(cluster.cli());
+        SmallKernel.buildBusybox(admin.cli());
         for (String zone : List.of("node-1 zone=east", "node-2 zone=east", "node-3 zone=west")) {
             admin.out("node label " + zone);
         }
         admin.with("deploy", SHOP).ok();
-        cluster.cli()
+        admin.cli()
                 .runLong(
                         "run",
                         "-d",
@@ -152,7 +201,7 @@ class DashboardViewsTest {
         user.go("");
         user.browser.await(".page-head", "no problems");
         String target = admin.of("shop-db", "host").equals("node-2") ? "node-3" : "node-2";
-        cluster.nodes.client(admin.at()).post("/vms/shop-db/migrate", Map.of("to", target, "mibPerSecond", 1));
+        cluster.nodes().client(admin.at()).post("/vms/shop-db/migrate", Map.of("to", target, "mibPerSecond", 1));
         user.browser.await("[data-move=shop-db]", "round 1");
     }
 

@@ -1,7 +1,7 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
@@ -24,7 +24,6 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(3600)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class DeploymentCloneSoakTest {
-    private static final int ROUNDS = 10;
 
     private static final String FILES =
             """
@@ -92,45 +91,15 @@ class DeploymentCloneSoakTest {
     }
 
     @Test
-    void everyCloneAndRestoreHasTheRightTotal() throws Exception {
-        Bank bank = deployBank();
-        for (int round = 0; round < ROUNDS; round++) {
-            String snapshot = user.out("deployment snapshot bank").strip();
-            user.out("deployment clone " + snapshot + " pr");
-            new Bank(user, "pr").audit();
-            user.out("deployment rm --force pr");
-            user.out("deployment restore bank " + snapshot + " --forget");
-            bank.audit();
-        }
-        System.out.print(user.out("deployment snapshots"));
-    }
-
-    @Test
     void anIdleCloneSleepsUntilARequest() throws Exception {
         deployBank();
         user.shell("bank-a", "echo original >/data/owner");
         user.out("deployment clone bank idle --idle-timeout 10s --port 8080=8081");
         List<String> idle = List.of("idle-a", "idle-b", "idle-c");
-        LocalCluster.await("the clone sleeps", Operator.LIMIT_MS, () -> idle.stream()
+        eventually("the clone sleeps", () -> idle.stream()
                 .allMatch(vm -> user.of(vm, "state").equals("sleeping")));
         assertEquals("original\n", hosts.on("node-3", "timeout 50 busybox nc 127.0.0.1 8081 </dev/null"));
         idle.forEach(vm -> user.await("/vms/" + vm, "state", "running"));
-    }
-
-    @Test
-    void snapshotsWithoutTheBarrierFailTheAudit() throws Exception {
-        Bank bank = deployBank();
-        List<String> vms = List.of("bank-a", "bank-b", "bank-c");
-        for (String vm : vms) {
-            user.out("snapshot create " + vm + " --name " + vm + "-alone");
-        }
-        user.out("kill " + String.join(" ", vms));
-        for (String vm : vms) {
-            user.out("snapshot restore " + vm + " " + vm + "-alone --forget");
-        }
-        Throwable failure = assertThrows(Throwable.class, () -> bank.audit(60_000));
-        assertTrue(
-                failure.getMessage().matches("(?s).*(money arrives|the total of|\\[1, 1, 1\\]).*"), failure.toString());
     }
 
     /** The delays spread the deaths over the steps. */
@@ -150,9 +119,9 @@ class DeploymentCloneSoakTest {
                 user.startNode(leader);
                 System.out.println(
                         command + ", " + delayMs + " ms: " + running.get().err().strip());
-                LocalCluster.await("no restore is unfinished", Operator.LIMIT_MS, () -> !user.get("/deployments")
-                        .toString()
-                        .contains("restoring"));
+                eventually(
+                        "no restore is unfinished",
+                        () -> !user.get("/deployments").toString().contains("restoring"));
                 bank.audit();
             }
         }

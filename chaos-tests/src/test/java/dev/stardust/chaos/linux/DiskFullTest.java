@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -94,9 +95,8 @@ class DiskFullTest {
     }
 
     private static void awaitWaiting(String vm, boolean waits) {
-        LocalCluster.await(
+        eventually(
                 vm + (waits ? " is waiting for disk space" : " is no longer waiting for disk space"),
-                LIMIT_MS,
                 () -> vm(vm).path("reason").asText().equals(waits ? WAITING : ""));
         assertEquals("running", vm(vm).path("state").asText());
     }
@@ -113,8 +113,7 @@ class DiskFullTest {
     }
 
     private static void awaitReady(String vm) {
-        LocalCluster.await(
-                vm + " is ready", LIMIT_MS, () -> vm(vm).path("ready").asBoolean());
+        eventually(vm + " is ready", () -> vm(vm).path("ready").asBoolean());
     }
 
     private static String write(String file) {
@@ -154,10 +153,7 @@ class DiskFullTest {
         awaitWaiting("writer", false);
 
         ProcessHandle.of(vm("writer").path("workerPid").asLong()).orElseThrow().destroyForcibly();
-        LocalCluster.await(
-                "VM writer has failed",
-                LIMIT_MS,
-                () -> vm("writer").path("state").asText().equals("failed"));
+        eventually(() -> assertEquals("failed", vm("writer").path("state").asText()));
         cli.run("start", "writer").ok();
         awaitReady("writer");
         assertEquals(before + after, shell("writer", "sha256sum /data/before /data/after"));
@@ -194,8 +190,7 @@ class DiskFullTest {
         awaitWaiting("moves", false);
         long moved =
                 GuestLog.read(other.serialLog("moves")).last().orElseThrow().diskWrote();
-        LocalCluster.await("the guest writes to its disk on the target host", LIMIT_MS, () -> GuestLog.read(
-                        other.serialLog("moves"))
+        eventually("the guest writes to its disk on the target host", () -> GuestLog.read(other.serialLog("moves"))
                 .last()
                 .filter(beat -> beat.diskWrote() > moved + 1000)
                 .isPresent());
@@ -212,7 +207,7 @@ class DiskFullTest {
         operator.out("run -d --name trimmed --host " + small.name() + " --memory 128MiB trimmed sleep 100000");
         operator.out("cluster set dedup-after 1");
         shell("trimmed", "mkdir /data && " + write("old"));
-        LocalCluster.await("the first file is deduplicated", LIMIT_MS, () -> usage("writableBytes") < 2 << 20);
+        eventually("the first file is deduplicated", () -> usage("writableBytes") < 2 << 20);
         operator.out("cluster set dedup off");
         String sum = shell("trimmed", write("new") + " && rm /data/old && sync && fstrim /");
         operator.out("prune");
@@ -221,10 +216,10 @@ class DiskFullTest {
         run("fallocate", "-l", Long.toString(disk.toFile().getUsableSpace() - left), ballast.toString());
         operator.out("cluster set dedup on");
         operator.out("cluster set collect-after 1");
-        LocalCluster.await("the discarded chunks are freed", LIMIT_MS, () -> usage("chunkBytes") < stored - (4 << 20));
+        eventually("the discarded chunks are freed", () -> usage("chunkBytes") < stored - (4 << 20));
         assertTrue(usage("writableBytes") > 8 << 20, "a full host takes no new chunks");
         makeRoom();
-        LocalCluster.await("the second file is deduplicated", LIMIT_MS, () -> usage("writableBytes") < 2 << 20);
+        eventually("the second file is deduplicated", () -> usage("writableBytes") < 2 << 20);
         assertEquals(sum, shell("trimmed", "echo 3 >/proc/sys/vm/drop_caches; sha256sum /data/new"));
         for (String command :
                 List.of("rm --force trimmed", "cluster set dedup-after 60", "cluster set collect-after 1200")) {

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -113,7 +114,7 @@ class EncryptionKeysTest {
 
         for (Member victim : nodes.members()) {
             nodes.client(first).post("/cluster/encryption", Map.of());
-            LocalCluster.await("the host switches", LIMIT_MS, () -> DataLayout.isEncrypted(victim.data()));
+            eventually("the host switches", () -> DataLayout.isEncrypted(victim.data()));
             restart(victim);
             assertNotEquals(
                     "encrypted",
@@ -218,11 +219,8 @@ class EncryptionKeysTest {
     /** Checks that the guest prints its module, and deletes the log, which is never encrypted. */
     private void boot(Member host, String command, String vm) throws Exception {
         cli(host, command).ok();
-        LocalCluster.await("the guest exits", LIMIT_MS, () -> nodes.client(host)
-                .get("/vms/" + vm)
-                .path("state")
-                .asText()
-                .equals("ended"));
+        eventually(() -> assertEquals(
+                "ended", nodes.client(host).get("/vms/" + vm).path("state").asText()));
         assertTrue(markers.findIn(host.vmFolder(vm)).contains("module in serial.log"));
         Files.delete(host.serialLog(vm));
     }

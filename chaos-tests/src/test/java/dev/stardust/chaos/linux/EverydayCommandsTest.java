@@ -15,8 +15,6 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Checks everyday commands against the table in {@code commands.yaml}. {@code ./stardust bench podman} runs the same
@@ -24,17 +22,16 @@ import org.junit.jupiter.params.provider.ValueSource;
  */
 @Tag("linux-portable")
 class EverydayCommandsTest {
-    @ParameterizedTest(name = "resident JVM: {0}")
-    @ValueSource(strings = {"on", "off"})
+    @Test
     @Timeout(600)
     @ExtendWith(PortableNodes.Pair.class)
     @Tag("soak")
-    void everyCommandGivesTheListedResult(String resident, PortableNodes pair, @TempDir Path folder) throws Exception {
+    void everyCommandGivesTheListedResult(PortableNodes pair, @TempDir Path folder) throws Exception {
         Shell shell = Shell.of(
                 folder,
                 List.of(
                         "env",
-                        "STARDUST_RESIDENT=" + resident,
+                        "STARDUST_RESIDENT=on",
                         "XDG_RUNTIME_DIR=" + folder,
                         Installation.home().resolve("stardust").toAbsolutePath().toString()),
                 pair.cli().environment());

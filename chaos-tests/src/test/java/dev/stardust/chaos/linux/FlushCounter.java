@@ -1,10 +1,10 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Operator;
-import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import dev.stardust.ops.member.FileWork;
 import java.nio.charset.StandardCharsets;
@@ -22,9 +22,8 @@ record FlushCounter(Operator operator, String vm) {
 
     /** Waits until the guest has printed this many numbers on a host. */
     void awaitFlushes(Member host, int count) {
-        LocalCluster.await(
+        eventually(
                 "VM " + vm + " has flushed " + count + " numbers on " + host.name(),
-                Operator.LIMIT_MS,
                 () -> numbers(host).size() >= count);
     }
 

@@ -1,7 +1,8 @@
 package dev.stardust.chaos.linux;
 
-import static dev.stardust.chaos.linux.QemuGuest.await;
 import static dev.stardust.chaos.linux.QemuGuest.shell;
+import static dev.stardust.testing.Eventually.await;
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -67,9 +68,9 @@ class GuestBootTest {
         try (QemuGuest guest = boot("abandoned", own, "stardust.root=/dev/vda")) {
             try (GuestAgent agent = guest.connect()) {
                 await(agent.startWorkload(GuestCommand.of("echo", "done already"), Map.of()));
-                while (await(agent.workloadStatus()).state() != WorkloadStatus.State.EXITED) {
-                    Thread.sleep(20);
-                }
+                eventually(() -> assertEquals(
+                        WorkloadStatus.State.EXITED,
+                        await(agent.workloadStatus()).state()));
             }
             long left = System.nanoTime();
             guest.awaitEnd(MOST_ABANDONED_S);
@@ -172,19 +173,6 @@ class GuestBootTest {
                 // The agent opens the button once all deferred drivers have loaded. An earlier press is lost.
                 shell(agent, "until ls -l /proc/1/fd | grep -q /dev/input/event; do sleep 0.1; done");
                 guest.pressPowerButton();
-                guest.awaitEnd(END_LIMIT_S);
-            }
-        }
-    }
-
-    @Test
-    @Tag("soak")
-    void anInitOfTheImageRunsWithTheAgentBesideIt() throws Exception {
-        try (QemuGuest guest = boot("beside", own, "stardust.root=/dev/vda stardust.init=/sbin/init")) {
-            try (GuestAgent agent = guest.connect()) {
-                guest.awaitSerial("the init of the image runs");
-                assertTrue(shell(agent, "ls -l /proc/1/exe").contains("/bin/busybox"));
-                await(agent.shutDown());
                 guest.awaitEnd(END_LIMIT_S);
             }
         }

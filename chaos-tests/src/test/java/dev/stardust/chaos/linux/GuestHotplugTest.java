@@ -1,6 +1,7 @@
 package dev.stardust.chaos.linux;
 
-import static dev.stardust.chaos.linux.QemuGuest.await;
+import static dev.stardust.testing.Eventually.await;
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -211,9 +212,7 @@ class GuestHotplugTest {
             }
             assertEquals("/first\n/second\n", Files.readString(shared.resolve("file")));
             guest.monitor("device_del fs");
-            while (guest.monitor("info pci").contains("\"fs\"")) {
-                Thread.sleep(20);
-            }
+            eventually(() -> assertFalse(guest.monitor("info pci").contains("\"fs\"")));
         } finally {
             External.kill(server);
         }

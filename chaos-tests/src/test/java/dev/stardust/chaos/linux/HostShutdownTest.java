@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -21,27 +22,26 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.io.CleanupMode;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Combines {@code node shutdown} with other features and with failures. {@code PortableUpkeepTest} has its main path. */
 @Tag("soak")
 @Tag("linux-portable")
 @Timeout(600)
+@ExtendWith(SharedCluster.class)
 class HostShutdownTest {
     private static final String BOUND =
             ThreeHosts.VM + "restart: always, command: [sleep, '1000'], placement: {require: {fit: 'yes'}}, ";
-
-    @TempDir(cleanup = CleanupMode.ON_SUCCESS)
-    static Path directory;
 
     private static ThreeHosts hosts;
     private static Operator user;
     private static Operator third;
 
     @BeforeAll
-    static void start() throws Exception {
-        hosts = ThreeHosts.start(directory);
+    static void start(ThreeHosts shared) throws Exception {
+        hosts = shared;
+        hosts.user().out("cluster set lease 7");
         user = hosts.user();
         third = user.at("node-3");
         user.out("node label node-3 fit=yes");
@@ -54,7 +54,7 @@ class HostShutdownTest {
             user.out("node ready " + host.name());
         }
         user.out("node label node-2 fit=");
-        hosts.removeVms();
+        hosts.user().removeEverything();
     }
 
     @AfterAll
@@ -170,7 +170,7 @@ class HostShutdownTest {
         LocalCluster.killHost(user.at("node-2").at());
         assertEquals("shut down: plain\nno VM runs on this host\n", third.out("node shutdown"));
         hosts.startAll();
-        LocalCluster.await("node-3 has recorded its shutdown", Operator.LIMIT_MS, HostShutdownTest::isDrained);
+        eventually("node-3 has recorded its shutdown", HostShutdownTest::isDrained);
         user.out("node ready node-3");
         assertKeptItsData("plain");
     }

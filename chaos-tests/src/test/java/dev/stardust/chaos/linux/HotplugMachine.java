@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.stardust.chaos.lab.BusyboxInitrd;
@@ -14,7 +15,6 @@ import dev.stardust.hypervisor.machine.MachineState;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.hypervisor.memory.GuestMemory;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
-import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.vm.qemu.Accelerator;
 import dev.stardust.vm.qemu.QemuHost;
 import dev.stardust.vm.qemu.QemuMachine;
@@ -34,11 +34,11 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import org.agrona.concurrent.UnsafeBuffer;
+import org.awaitility.core.ConditionTimeoutException;
 
 /** A {@link QemuMachine} with a shell on its console. It has no agent, so tests see how Linux alone reacts. */
 final class HotplugMachine implements AutoCloseable {
     static final int BOOT_MIB = 192;
-    private static final int LIMIT_MS = 90_000;
     private static final String PROMPT = "#done";
 
     final QemuMachine machine;
@@ -148,12 +148,12 @@ final class HotplugMachine implements AutoCloseable {
 
     private void awaitPrompt(int start) {
         try {
-            LocalCluster.await("the guest's shell responds", LIMIT_MS, () -> {
+            eventually("the guest's shell responds", () -> {
                 assertEquals(Phase.RUNNING, machine.statusNow().phase(), () -> machine.statusNow() + log());
                 return log().indexOf(PROMPT, start) >= 0;
             });
-        } catch (IllegalStateException e) {
-            throw new IllegalStateException(e.getMessage() + "; its console:\n" + log(), e);
+        } catch (ConditionTimeoutException e) {
+            throw new AssertionError(e.getMessage() + "; its console:\n" + log(), e);
         }
     }
 

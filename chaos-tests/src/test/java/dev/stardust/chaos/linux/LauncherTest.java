@@ -1,11 +1,11 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.everyday.CommandResult;
 import dev.stardust.chaos.everyday.Shell;
-import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.launch.Installation;
 import java.io.File;
 import java.io.IOException;
@@ -85,8 +85,7 @@ class LauncherTest {
     void awaitResident() throws Exception {
         do {
             shell.type("rm -f plain; $it --version");
-            LocalCluster.await("the resident JVM listens", PortableNodes.LIMIT_MS, () -> !sockets()
-                    .isEmpty());
+            eventually("the resident JVM listens", () -> !sockets().isEmpty());
         } while (Files.exists(directory.resolve("plain")));
     }
 
@@ -203,8 +202,7 @@ class LauncherTest {
                         "kill " + residents().get(0).pid()),
                 "4",
                 false);
-        LocalCluster.await(
-                "the JVM has exited", PortableNodes.LIMIT_MS, () -> residents().isEmpty());
+        eventually("the JVM has exited", () -> residents().isEmpty());
     }
 
     @Test
@@ -212,10 +210,8 @@ class LauncherTest {
     void theResidentJvmExitsAfterAnUpgradeAndWhenIdle() throws Exception {
         new ZipOutputStream(Files.newOutputStream(extraJar)).close();
         assertRuns("STARDUST_RESIDENT_IDLE_SECONDS=2 $it exec launched echo a", "a", true);
-        LocalCluster.await(
-                "a new JVM listens", PortableNodes.LIMIT_MS, () -> !sockets().isEmpty());
-        LocalCluster.await("both JVMs have exited", PortableNodes.LIMIT_MS, () -> residents()
-                .isEmpty());
+        eventually("a new JVM listens", () -> !sockets().isEmpty());
+        eventually("both JVMs have exited", () -> residents().isEmpty());
         assertEquals(List.of(), sockets());
     }
 

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -85,9 +86,8 @@ class LazyStartTest {
     }
 
     private void await(String field, String text) {
-        LocalCluster.await(
+        eventually(
                 "the VM's field " + field + " starts with '" + text + "'",
-                LIMIT_MS,
                 () -> nodes.client(node).get("/vms/lazy").path(field).asText().startsWith(text));
     }
 
@@ -212,9 +212,8 @@ class LazyStartTest {
                         "--args",
                         "fill_mib=48 ws_mib=48 rate_mibs=50 hb_ms=100")
                 .ok();
-        LocalCluster.await(
+        eventually(
                 "the guest has printed a heartbeat",
-                LIMIT_MS,
                 () -> GuestLog.read(pair.first().serialLog("lazy")).last().isPresent());
         form(1);
         byte[] bundle = packed("lazy");
@@ -226,7 +225,7 @@ class LazyStartTest {
             server.letGo();
             run.get().refused(6, "damaged", "was removed");
             assertEquals("", there("ps", "-q").ok().out());
-            LocalCluster.await("the VM's worker has exited", LIMIT_MS, () -> LocalCluster.workerProcesses(node)
+            eventually("the VM's worker has exited", () -> LocalCluster.workerProcesses(node)
                     .isEmpty());
             assertEquals(
                     List.of(), List.of(node.data().resolve("bases").toFile().list()));
@@ -242,9 +241,8 @@ class LazyStartTest {
         there("snapshot", "create", "lazy").refused(6, "cannot fetch part of the saved memory");
         int before = GuestLog.read(node.serialLog("lazy")).heartbeats().size();
         there("snapshot", "import", file().toString(), "--name", "rest").ok();
-        LocalCluster.await(
+        eventually(
                 "the guest has resumed its heartbeats",
-                LIMIT_MS,
                 () -> GuestLog.read(node.serialLog("lazy")).heartbeats().size() > before + 40);
         assertEquals(
                 0, GuestLog.read(node.serialLog("lazy")).last().orElseThrow().errors());

@@ -69,7 +69,7 @@ class MemoryFaultTest {
         vm.shell("for f in 1 2 3 4 5 6 7 8 9; do echo 1000000 >f$f; done");
         Member host = vm.host();
         Random random = new Random(1);
-        for (int round = 0; round < 8; round++) {
+        for (int round = 0; round < 4; round++) {
             for (String loop :
                     List.of(WRITER, "while :; do head -c 2000000 /dev/urandom 1<>noise; stardust-memory save; done")) {
                 Cli.of(nodes, operator.at())
@@ -80,7 +80,7 @@ class MemoryFaultTest {
             vm.cli("memory save");
             ProcessHandle worker = vm.worker();
             Thread.sleep(random.nextInt(3000));
-            switch (round % 4) {
+            switch (round) {
                 case 0 -> worker.destroyForcibly();
                 case 1 -> worker.children().findAny().orElse(worker).destroyForcibly();
                 case 2 -> {

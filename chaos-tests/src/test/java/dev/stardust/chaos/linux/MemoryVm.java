@@ -1,9 +1,10 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.Operator;
-import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -65,7 +66,7 @@ record MemoryVm(Operator operator, String name) {
     void rebootBy(String script) throws Exception {
         long before = worker().pid();
         trigger(script);
-        LocalCluster.await(name + " has rebooted", Operator.LIMIT_MS, () -> {
+        eventually(name + " has rebooted", () -> {
             JsonNode vm = operator.get("/vms/" + name);
             return vm.path("ready").asBoolean() && vm.path("workerPid").asLong() != before;
         });

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -59,7 +60,7 @@ class MoveAnythingTest {
     /** A guest that has rebooted would count from 0 again. */
     private void assertContinues(String vm, long beatsBefore) {
         assertTrue(beats(vm) >= beatsBefore, vm + " has kept its log");
-        LocalCluster.await(vm + " continues", Operator.LIMIT_MS, () -> beats(vm) > beatsBefore + 2);
+        eventually(vm + " continues", () -> beats(vm) > beatsBefore + 2);
         List<GuestLog.Heartbeat> all = log(vm).heartbeats();
         assertEquals(
                 all.size(), all.stream().map(GuestLog.Heartbeat::n).distinct().count(), vm + " has not rebooted");
@@ -78,7 +79,7 @@ class MoveAnythingTest {
         String args = "fill_mib=16 random_pct=100 rate_mibs=0 disk_read=0 hb_ms=200";
         cli().run("run", "--name", vm, "--memory", "128MiB", "--host", "node-2", "--args", args)
                 .ok();
-        LocalCluster.await(vm + " runs", Operator.LIMIT_MS, () -> beats(vm) > 0);
+        eventually(vm + " runs", () -> beats(vm) > 0);
     }
 
     @Test
@@ -107,9 +108,9 @@ class MoveAnythingTest {
             user.type("volume move shared").refused(4, "attached to reader-1, reader-2");
             user.type("migrate reader-1 --post-copy").refused(6, "Omit --post-copy");
             String measured = "vm +running +live +node-1 +\\d\\d(\\.\\d)? MiB .*";
-            LocalCluster.await("node-2 has reported the memory in use", Operator.LIMIT_MS, () -> drainPlan()
-                    .lines()
-                    .anyMatch(shown -> shown.matches(measured)));
+            eventually(
+                    "node-2 has reported the memory in use",
+                    () -> drainPlan().lines().anyMatch(shown -> shown.matches(measured)));
             String plan = drainPlan();
             for (String line : List.of(
                     measured,
@@ -123,7 +124,7 @@ class MoveAnythingTest {
             cli().runLong("drain", "node-2", "--watch").ok();
             Member source = user.nodes().member("node-2");
             // No third host can take over the standby copy of the replicated volume.
-            LocalCluster.await("node-2 has only a standby copy", Operator.LIMIT_MS, () -> Stream.of("vms", "volumes")
+            eventually("node-2 has only a standby copy", () -> Stream.of("vms", "volumes")
                     .flatMap(directory ->
                             Stream.of(source.data().resolve(directory).toFile().list()))
                     .collect(Collectors.joining(" "))
@@ -224,7 +225,7 @@ class MoveAnythingTest {
             String args = "fill_mib=4 ws_mib=24 rate_mibs=60 random_pct=100 disk_read=0 hb_ms=200";
             cli().run("run", "--name", "busy", "--memory", "64MiB", "--host", "node-2", "--args", args)
                     .ok();
-            LocalCluster.await("the guest has written its memory", Operator.LIMIT_MS, () -> beats("busy") > 10);
+            eventually("the guest has written its memory", () -> beats("busy") > 10);
             String job = "/jobs/"
                     + user.nodes()
                             .client(user.at())
@@ -259,7 +260,7 @@ class MoveAnythingTest {
                         .post("/vms/" + vm + "/migrate", Map.of("to", target, "mibPerSecond", 1))
                         .path("job")
                         .asText();
-        LocalCluster.await("the move has made progress", Operator.LIMIT_MS, () -> {
+        eventually("the move has made progress", () -> {
             JsonNode status = user.get(job);
             assertEquals("running", status.path("state").asText(), status::toString);
             return status.at("/result/going/percent").asInt() > 0;
@@ -271,9 +272,8 @@ class MoveAnythingTest {
         user.await(job, "state", "failed");
         assertTrue(user.get(job).path("message").asText().contains(cause), user.get(job)::toString);
         Member target = user.nodes().member("node-3");
-        LocalCluster.await(
+        eventually(
                 "the target has no copy",
-                Operator.LIMIT_MS,
                 () -> Files.notExists(target.vmFolder("box"))
                         && Files.notExists(target.data().resolve("volumes/data")));
     }

@@ -1,11 +1,11 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.Operator;
-import dev.stardust.ops.demo.LocalCluster;
 import java.io.IOException;
 import java.net.DatagramPacket;
 import java.net.DatagramSocket;
@@ -123,8 +123,7 @@ class NetworkGuestsTest {
     }
 
     private static void awaitReply(String host, int port, int bytes, String start) {
-        LocalCluster.await("port " + port + " of " + host + " replies with " + start, Operator.LIMIT_MS, () -> reply(
-                        host, port, bytes)
+        eventually("port " + port + " of " + host + " replies with " + start, () -> reply(host, port, bytes)
                 .startsWith(start));
     }
 

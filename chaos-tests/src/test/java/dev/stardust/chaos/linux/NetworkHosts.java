@@ -19,7 +19,7 @@ import java.util.Map;
  * Three nodes in network namespaces, and a fourth namespace that stands for the internet. No namespace has a default
  * route, so no packet leaves the test.
  */
-final class NetworkHosts implements AutoCloseable {
+final class NetworkHosts implements SharedCluster.Hosts {
     /** Addresses for documentation, which count as public. Each serves {@link #PAGE} on port 80. */
     static final String PUBLIC = "203.0.113.";
 
@@ -39,6 +39,24 @@ final class NetworkHosts implements AutoCloseable {
                 Files.createTempDirectory("stardust-net-"),
                 List.of("--memory-mib", "4096", "--hypervisor", "qemu", "--downtime-limit-ms", "8000"));
         outside = network.add("outside");
+    }
+
+    /** Starts the hosts that {@link SharedCluster} provides. */
+    static NetworkHosts started() throws Exception {
+        NetworkHosts hosts = new NetworkHosts(1);
+        try {
+            hosts.start();
+            hosts.on("node-1", "iptables -P FORWARD DROP"); // As Docker and ufw do.
+            return hosts;
+        } catch (Exception | AssertionError e) {
+            hosts.close();
+            throw e;
+        }
+    }
+
+    @Override
+    public Operator user() {
+        return new Operator(nodes, nodes.member("node-1"));
     }
 
     /** Forms the cluster, and imports the container image "box". */
@@ -62,7 +80,7 @@ final class NetworkHosts implements AutoCloseable {
             });
         }
         nodes.form(Operator.LIMIT_MS);
-        Operator user = new Operator(nodes, nodes.member("node-1"));
+        Operator user = user();
         user.out("load -i " + ContainerArchive.write(nodes.folder().resolve("box.tar"), "{\"Env\": [\"PATH=/bin\"]}"));
         return user;
     }
@@ -126,6 +144,9 @@ final class NetworkHosts implements AutoCloseable {
 
     @Override
     public void close() {
+        if (Files.notExists(nodes.folder())) {
+            return;
+        }
         try (network) {
             servers.forEach(External::kill);
             nodes.close();

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
@@ -9,7 +10,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.stardust.chaos.Cli;
 import dev.stardust.ops.client.ExecResult;
 import dev.stardust.ops.client.StardustClient;
-import dev.stardust.ops.demo.LocalCluster;
 import java.io.ByteArrayOutputStream;
 import java.io.InputStream;
 import java.time.Duration;
@@ -116,10 +116,7 @@ final class OpenSessions implements AutoCloseable {
         download = start(first, none, new PacedOutput(), "cp", vm + ":/file", "-");
         attach = start(second, none, new ByteArrayOutputStream(), "attach", vm);
         for (Command printing : List.of(echo, terminal, download, attach)) {
-            LocalCluster.await(
-                    printing.name() + " prints",
-                    PortableNodes.LIMIT_MS,
-                    () -> printing.out().size() > 0);
+            eventually(printing.name() + " prints", () -> printing.out().size() > 0);
         }
         pair.shell(vm, "until [ -e /java ]; do sleep 1; done");
     }

@@ -1,12 +1,12 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.Operator;
-import dev.stardust.ops.demo.LocalCluster;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -66,9 +66,8 @@ final class OrdinaryImage {
         user.out("image import --name " + NAME + " " + write(folder));
         try {
             user.out("run -d %s --name %2$s -v %2$s:/data:size=16MiB %2$s".formatted(runtime, NAME));
-            LocalCluster.await(
+            eventually(
                     "the server is ready or has exited",
-                    Operator.LIMIT_MS,
                     () -> log(user).contains("log: ready")
                             || !user.of(NAME, "state").equals("running"));
             assertTrue(log(user).contains("log: ready"), () -> log(user));

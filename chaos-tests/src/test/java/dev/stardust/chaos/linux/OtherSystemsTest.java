@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -77,9 +78,8 @@ class OtherSystemsTest {
 
             LocalCluster.killNode(node);
             nodes.start(node);
-            LocalCluster.await(
+            eventually(
                     "the restarted node reports the VM as ready",
-                    PortableNodes.LIMIT_MS,
                     () -> nodes.client(node).get("/vms/abroad").path("ready").asBoolean());
             cli.run(JvmOptions.ofNative(), "pack", "abroad", "-o", back, "--disk-only")
                     .ok();
@@ -89,9 +89,9 @@ class OtherSystemsTest {
                     .orElseThrow();
             ProcessHandle qemu = worker.children().findAny().orElseThrow();
             worker.destroyForcibly();
-            LocalCluster.await("the killed worker's QEMU has exited", PortableNodes.LIMIT_MS, () -> HostFacts.HERE
-                    .startOf(qemu.pid())
-                    .isEmpty());
+            eventually(
+                    "the killed worker's QEMU has exited",
+                    () -> HostFacts.HERE.startOf(qemu.pid()).isEmpty());
 
             pair.cli().run(JvmOptions.ofNative(), "run", back).ok();
             assertEquals("goods\nmore\n", pair.shell("abroad", "cat /root/state"));

@@ -1,10 +1,10 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.External;
-import dev.stardust.ops.demo.LocalCluster;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -111,7 +111,7 @@ class PersistentGuestTest {
         pair.cli().runLong("snapshot", "create", VM, "--name", VM).ok();
         pair.cli().run("snapshot", "rm", VM).ok();
         pair.shell(VM, "mount -t tmpfs tmpfs /run && " + retriedSync + " && echo kept >/run/persistent/unannounced");
-        LocalCluster.await("the service reports the file", PortableNodes.LIMIT_MS, () -> pair.nodes()
+        eventually("the service reports the file", () -> pair.nodes()
                 .client(pair.first())
                 .get("/vms/" + VM + "/memory/regions")
                 .toString()

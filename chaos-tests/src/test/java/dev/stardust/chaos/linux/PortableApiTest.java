@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -15,7 +16,6 @@ import dev.stardust.ops.client.StardustClient;
 import dev.stardust.ops.client.StardustException;
 import dev.stardust.ops.client.Vm;
 import dev.stardust.ops.client.VmConfig;
-import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.launch.Installation;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -268,9 +268,8 @@ class PortableApiTest {
                                     .exec("java", "sh", "-c", ": >/started; exec tail -f /dev/null"))
                             .code());
             client.exec("java", "test", "-e", "/started").requireSuccess();
-            LocalCluster.await(
+            eventually(
                     "the command is killed",
-                    30_000,
                     () -> client.exec("java", "pidof", "tail").exitCode() != 0);
 
             String other = vm.host().equals("node-1") ? "node-2" : "node-1";

@@ -1,8 +1,8 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
-import dev.stardust.ops.demo.LocalCluster;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -47,10 +47,7 @@ class PortableBalloonTest {
 
         pair.shell("inflated", "rm /m/file");
         pair.cli().run("balloon", "inflated", "80MiB").ok();
-        LocalCluster.await(
-                "the guest has returned memory to the host",
-                PortableNodes.LIMIT_MS,
-                () -> anonymousKib(process) < full - MIN_FREED_KIB);
+        eventually("the guest has returned memory to the host", () -> anonymousKib(process) < full - MIN_FREED_KIB);
 
         assertEquals(sum, pair.shell("inflated", "md5sum /m/busybox"));
         pair.remove("inflated");

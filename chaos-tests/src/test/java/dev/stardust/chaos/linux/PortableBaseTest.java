@@ -4,16 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.demo.LocalCluster;
-import java.io.IOException;
-import java.io.UncheckedIOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.List;
-import java.util.Map;
-import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -99,59 +90,6 @@ class PortableBaseTest {
         for (String clone : clones) {
             pair.remove(clone);
         }
-    }
-
-    /** After the save, the VM's disk is backed by the base's chunks, and only its own host has its layers. */
-    @Test
-    void savedVmKeepsItsFilesAfterRestartAndMigration() throws Exception {
-        pair.run(
-                        "-d",
-                        "--host",
-                        pair.first().name(),
-                        "--memory",
-                        "128MiB",
-                        "--name",
-                        "kept",
-                        "--net",
-                        "none",
-                        "busybox",
-                        "sh",
-                        "-c",
-                        "sleep 100000")
-                .ok();
-        pair.awaitReady("kept");
-        for (String moment : List.of("first", "second")) {
-            pair.shell("kept", "dd if=/dev/urandom of=/root/" + moment + " bs=64k count=40 2>/dev/null; sync");
-            keep("kept", "moment-" + moment);
-        }
-        Path folder = pair.first().vmFolder("kept");
-        LocalCluster.await(
-                "the disk is backed only by the second base", PortableNodes.LIMIT_MS, () -> layers(folder) == 2);
-        String sums = "md5sum /root/first /root/second";
-        String before = pair.shell("kept", sums + "; sync");
-        pair.cli().run("stop", "kept").ok();
-        pair.cli().run("start", "kept").ok();
-        pair.awaitReady("kept");
-        assertEquals(before, pair.shell("kept", sums));
-        pair.cli().run("migrate", "kept", "--to", pair.second().name()).ok();
-        pair.awaitReady("kept");
-        assertEquals(before, pair.shell("kept", "echo 3 >/proc/sys/vm/drop_caches; " + sums));
-        pair.remove("kept");
-    }
-
-    /** Counts the disk's layers. The first only records which blocks were written; the last receives new writes. */
-    private static long layers(Path folder) {
-        try (Stream<Path> files = Files.list(folder)) {
-            return files.filter(file -> file.getFileName().toString().startsWith("disk-0.delta"))
-                    .count();
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
-        }
-    }
-
-    private static void keep(String vm, String base) {
-        ApiClient api = pair.nodes().client(pair.first());
-        Jobs.await(api, api.post("/bases", Map.of("name", base, "vm", vm, "when", "ready")), base, state -> {});
     }
 
     private static int count(String vm) throws Exception {

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -73,9 +74,8 @@ class PortableBundleTest {
     }
 
     private static String shellThere(String vm, String script) throws Exception {
-        LocalCluster.await(
+        eventually(
                 vm + " is ready",
-                PortableNodes.LIMIT_MS,
                 () -> elsewhere.client(node).get("/vms/" + vm).path("ready").asBoolean());
         return there("exec", vm, "sh", "-c", script).ok().out();
     }

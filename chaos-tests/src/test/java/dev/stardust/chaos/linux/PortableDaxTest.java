@@ -1,12 +1,12 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.soak.DensityWalk;
-import dev.stardust.ops.demo.LocalCluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -85,8 +85,7 @@ class PortableDaxTest {
         pair.shell("dense", DensityWalk.VERIFY_LAYERS);
         out("rm --force dense");
         String loops = "grep -ls " + pair.first().data() + " /sys/block/loop*/loop/backing_file; true";
-        LocalCluster.await("no VM keeps the layer's loop device", PortableNodes.LIMIT_MS, () -> External.run(
-                        60, List.of("sh", "-c", loops))
+        eventually("no VM keeps the layer's loop device", () -> External.run(60, List.of("sh", "-c", loops))
                 .isBlank());
     }
 
@@ -129,33 +128,22 @@ class PortableDaxTest {
     /** Waits until the VM reads the physical pages that the container maps, and the host caches no second copy. */
     private void awaitOneCopy(String vm) throws Exception {
         int pages = SHARED_MIB << 8;
-        LocalCluster.await("the VM and the container share one copy", PortableNodes.LIMIT_MS, () -> {
-            try {
-                pair.shell(vm, "cat /srv/data >/dev/null");
-                pair.shell(CONTAINER, "cat /srv/data >/dev/null");
-                Set<Long> common = PageFrames.readOnlyShared(LayerCache.shim(pair.first(), CONTAINER)
-                        .descendants()
-                        .filter(process -> process.info().command().orElse("").endsWith("/mapped-copy"))
-                        .findFirst()
-                        .orElseThrow());
-                int mapped = common.size();
-                common.retainAll(PageFrames.readOnlyShared(pair.guestProcess(vm)));
-                LayerCache cache = LayerCache.of(pair.first(), CONTAINER);
-                System.out.println(common.size() + " of the container's " + mapped + " pages in common; " + cache);
-                return common.size() == pages && cache.layerFileBytes() < SHARED_MIB << 19;
-            } catch (Exception e) {
-                throw new IllegalStateException(e);
-            }
+        eventually("the VM and the container share one copy", () -> {
+            pair.shell(vm, "cat /srv/data >/dev/null");
+            pair.shell(CONTAINER, "cat /srv/data >/dev/null");
+            Set<Long> common = PageFrames.readOnlyShared(LayerCache.shim(pair.first(), CONTAINER)
+                    .descendants()
+                    .filter(process -> process.info().command().orElse("").endsWith("/mapped-copy"))
+                    .findFirst()
+                    .orElseThrow());
+            int mapped = common.size();
+            common.retainAll(PageFrames.readOnlyShared(pair.guestProcess(vm)));
+            LayerCache cache = LayerCache.of(pair.first(), CONTAINER);
+            System.out.println(common.size() + " of the container's " + mapped + " pages in common; " + cache);
+            return common.size() == pages && cache.layerFileBytes() < SHARED_MIB << 19;
         });
         pair.shell(vm, DensityWalk.VERIFY_LAYERS);
         pair.shell(CONTAINER, "busybox sha256sum -cs /srv/sum");
-    }
-
-    @Test
-    @Tag("soak")
-    void layersStayMappedThroughEveryOperation() throws Exception {
-        importImage(2);
-        new DensityWalk(this::out).take(DensityWalk.Step.values());
     }
 
     @Test

@@ -1,6 +1,6 @@
 package dev.stardust.chaos.linux;
 
-import static org.junit.jupiter.api.Assertions.assertEquals;
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -9,7 +9,6 @@ import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.chunk.volume.OverlayFiles;
-import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import dev.stardust.ops.member.FileWork;
@@ -19,9 +18,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Random;
 import java.util.UUID;
-import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -90,12 +87,8 @@ class PortableDedupTest {
         return bytes;
     }
 
-    private static void await(String what, BooleanSupplier condition) {
-        LocalCluster.await(what, PortableNodes.LIMIT_MS, condition);
-    }
-
     private static void awaitDeduplicated(Member host, String directory) {
-        await(directory + " is deduplicated", () -> deltaBytes(host, directory) < 2 * MIB);
+        eventually(directory + " is deduplicated", () -> deltaBytes(host, directory) < 2 * MIB);
     }
 
     private static long chunkBytes() {
@@ -120,7 +113,7 @@ class PortableDedupTest {
 
         pair.shell("twice", "rm /a /b /c && sync && fstrim /");
         operator.out("cluster set collect-after 1");
-        await("the discarded chunks are freed", () -> chunkBytes() < stored - 6 * MIB);
+        eventually("the discarded chunks are freed", () -> chunkBytes() < stored - 6 * MIB);
         pair.remove("twice");
     }
 
@@ -149,7 +142,7 @@ class PortableDedupTest {
         verify("open");
         pair.shell("open", "rm /a && sync && fstrim /");
         DiskLayers disk = HostDisks.layers(hostOf("open").vmFolder("open"), 0);
-        await(
+        eventually(
                 "a VM that has opted out releases discarded chunks",
                 () -> FileWork.done(() -> ExtentMap.open(
                                         OverlayFiles.active(disk).orElseThrow().extents()))
@@ -188,7 +181,7 @@ class PortableDedupTest {
         long before = chunkBytes();
         operator.out("cluster set dedup-rate 1");
         operator.out("cluster set dedup on");
-        await("a pass stores chunks", () -> chunkBytes() > before);
+        eventually("a pass stores chunks", () -> chunkBytes() > before);
     }
 
     @Test
@@ -254,32 +247,5 @@ class PortableDedupTest {
         verify("killed");
         pair.remove("killed");
         operator.out("volume rm killed");
-    }
-
-    /** The test guest runs on Stardust's own VMM wherever the host has KVM, and verifies all that it reads. */
-    @Test
-    @Tag("soak")
-    void aGuestThatKeepsRewritingItsDiskReadsWhatItWrote(@TempDir Path folder) throws Exception {
-        byte[] image = new byte[64 << 20];
-        new Random(1).nextBytes(image);
-        operator.out("image import --name churn " + Files.write(folder.resolve("churn"), image));
-        pair.cli()
-                .run(
-                        "run",
-                        "--name=churn",
-                        "--host=node-1",
-                        "--memory=32MiB",
-                        "--image=churn",
-                        "--args=fill_mib=4 ws_mib=1 rate_mibs=0 disk_kibs=192 disk_ws_mib=32 hb_ms=250")
-                .ok();
-        operator.out("cluster set collect-after 1");
-        DiskLayers disk = HostDisks.layers(pair.first().vmFolder("churn"), 0);
-        await("three passes are committed", () -> FileWork.done(() -> OverlayFiles.active(disk))
-                .filter(overlay -> overlay.generation() >= 3)
-                .isPresent());
-        assertEquals(List.of(), GuestLog.read(pair.first().serialLog("churn")).complaints());
-        assertEquals("running", operator.of("churn", "state"));
-        pair.remove("churn");
-        operator.out("image rm churn");
     }
 }

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -141,7 +142,7 @@ class PortableFolderTest {
 
         pair.cli().run("stop", "shared").ok();
         pair.awaitState("shared", "stopped");
-        LocalCluster.await("virtiofsd has exited", PortableNodes.LIMIT_MS, () -> !isServed());
+        eventually("virtiofsd has exited", () -> !isServed());
         Files.writeString(folder.resolve("mine"), "meanwhile");
         pair.cli().run("start", "shared").ok();
         pair.awaitReady("shared");
@@ -159,7 +160,7 @@ class PortableFolderTest {
                 run.err().contains("stardust run --apply-declared -v /HOST/DIRECTORY:/ro:ro " + file), run.toString());
         assertEquals("inside\nfile\n", pair.shell("shared", "cat /root/own; ls /data; ls /ro"));
         pair.remove("shared");
-        LocalCluster.await("virtiofsd has exited", PortableNodes.LIMIT_MS, () -> !isServed());
+        eventually("virtiofsd has exited", () -> !isServed());
         assertTrue(Files.exists(folder.resolve("mine")), "the host directory was deleted with the VM");
     }
 

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -7,7 +8,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.bench.GcGuest;
-import dev.stardust.ops.demo.LocalCluster;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
@@ -161,7 +161,7 @@ class PortableGcTest {
     }
 
     private void awaitCollection(int count, String trigger) {
-        LocalCluster.await("collection " + count + " has the trigger " + trigger, PortableNodes.LIMIT_MS, () -> {
+        eventually("collection " + count + " has the trigger " + trigger, () -> {
             JsonNode stats = pair.nodes().client(pair.first()).get("/vms/tidy/gc");
             return stats.path("collections").asInt() == count
                     && stats.at("/last/trigger").asText().equals(trigger);

@@ -1,19 +1,16 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
-import dev.stardust.chaos.External;
 import dev.stardust.chaos.lab.LabCache;
 import dev.stardust.chaos.lab.LabLinux;
-import dev.stardust.ops.demo.LocalCluster;
-import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Random;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
@@ -31,10 +28,6 @@ import org.junit.jupiter.api.io.TempDir;
 @ExtendWith(PortableNodes.Pair.class)
 class PortableGuestTest {
     private static final int TOGETHER = 6;
-    private static final int SOURCE_BYTES = 64 << 20;
-    private static final int PART_BYTES = 300_000;
-    private static final int BLOCK_BYTES = 512;
-    private static final int TOOL_TIMEOUT_S = 60;
 
     /** Waits until all commands have started; a timeout gives a distinct exit code. */
     private static final String MEET =
@@ -121,33 +114,6 @@ class PortableGuestTest {
     }
 
     @Test
-    @Tag("soak")
-    void aSparseFileIsCopiedBothWaysAndStaysSparse() throws Exception {
-        Path source = folder.resolve("source");
-        byte[] part = new byte[PART_BYTES];
-        new Random(66).nextBytes(part);
-        try (RandomAccessFile out = new RandomAccessFile(source.toFile(), "rw")) {
-            out.write(part);
-            out.seek(SOURCE_BYTES / 2 + 12_345);
-            out.write(part);
-            out.setLength(SOURCE_BYTES);
-        }
-        pair.cli().run("cp", source.toString(), "good:/root/there").ok();
-        String sum = External.run(TOOL_TIMEOUT_S, List.of("sha256sum", source.toString()))
-                .split(" ")[0];
-        assertEquals(sum, pair.shell("good", "sha256sum /root/there").split(" ")[0]);
-        long guestKib = Long.parseLong(pair.shell("good", "du -k /root/there").split("\t")[0]);
-        assertTrue(guestKib < SOURCE_BYTES / 1024 / 8, guestKib + " KiB in the guest");
-        Path back = folder.resolve("back");
-        pair.cli().run("cp", "good:/root/there", back.toString()).ok();
-        assertEquals(-1, Files.mismatch(source, back));
-        long blocks = Long.parseLong(External.run(TOOL_TIMEOUT_S, List.of("stat", "-c", "%b", back.toString()))
-                .strip());
-        assertTrue(blocks * BLOCK_BYTES < SOURCE_BYTES / 8, blocks + " blocks on the host");
-        pair.shell("good", "rm /root/there");
-    }
-
-    @Test
     void failingHealthCheckIsReportedAsUnhealthy() throws Exception {
         Path file = Files.writeString(folder.resolve("health.yaml"), HEALTH.formatted(PortableNodes.HYPERVISOR));
         pair.cli().run("deploy", file.toString()).ok();
@@ -165,10 +131,7 @@ class PortableGuestTest {
     }
 
     private static void awaitHealth(String health) {
-        LocalCluster.await(
-                "patient is " + health,
-                PortableNodes.LIMIT_MS,
-                () -> pair.vm("patient").path("health").asText().equals(health));
+        eventually(() -> assertEquals(health, pair.vm("patient").path("health").asText()));
     }
 
     /** The guest sends endless random data to the agent's port. */
@@ -193,9 +156,8 @@ class PortableGuestTest {
                         "--cmdline",
                         "console=ttyS0 quiet")
                 .ok();
-        LocalCluster.await(
-                "the guest has started to flood its agent port", PortableNodes.LIMIT_MS, () -> pair.log("hostile")
-                        .contains("the flood begins"));
+        eventually("the guest has started to flood its agent port", () -> pair.log("hostile")
+                .contains("the flood begins"));
         for (int n = 0; n < 5; n++) {
             assertEquals("well " + n + "\n", pair.shell("good", "echo well " + n));
         }

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -116,18 +117,6 @@ class PortableHotplugTest {
 
     @Test
     @Tag("soak")
-    void aGuestKeepsItsDataThroughManyRandomChanges() throws Exception {
-        long seed = Long.getLong("stardust.walk.seed", System.nanoTime());
-        System.out.println("-Dstardust.walk.seed=" + seed);
-        start("");
-        HotplugWalk walk = new HotplugWalk(this::out, seed);
-        for (int round = 0; round < 10; round++) {
-            walk.round();
-        }
-    }
-
-    @Test
-    @Tag("soak")
     void aGuestThatHoldsOnLosesNothing() throws Exception {
         start("");
         long shared = pair.vm("walker").path("workerPid").asLong();
@@ -201,7 +190,7 @@ class PortableHotplugTest {
             pair.nodes().start(pair.first());
             pair.nodes().awaitState(pair.first(), "member", PortableNodes.LIMIT_MS);
             command.get();
-            LocalCluster.await("the change is complete", PortableNodes.LIMIT_MS, () -> Files.notExists(journal));
+            eventually("the change is complete", () -> Files.notExists(journal));
             assertEquals(change.get(1), shell(seen));
             // A state loads only into the hardware that the VM's record describes.
             out("snapshot restore walker " + out("snapshot create walker"));

@@ -1,11 +1,12 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chaos.Operator;
-import dev.stardust.ops.demo.LocalCluster;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -206,10 +207,8 @@ class PortableLayersTest {
 
         pair.shell("lay-a", "echo journal | dd of=/root/file conv=fsync");
         pair.cli().run("exec", "lay-a", "busybox", "poweroff", "-n", "-f");
-        LocalCluster.await(
-                "the VM has stopped",
-                PortableNodes.LIMIT_MS,
-                () -> !pair.vm("lay-a").path("state").asText().equals("running"));
+        eventually(
+                () -> assertNotEquals("running", pair.vm("lay-a").path("state").asText()));
         cli("image", "rm", "lay-a");
         cli("commit", "lay-a", "lay-b");
         assertEquals("journal\n", runOnce("lay-b", "cat /root/file"));

@@ -54,10 +54,16 @@ class PortableLiveDeployTest {
 
     @Test
     void aDeployRevertsDriftWithoutLosingData() throws Exception {
-        String fields = "diskSize: 1GiB, restart: always";
-        file("deploy", "drifter", fields).ok();
+        String smaller = "diskSize: 1GiB, restart: always";
+        String fields = "diskSize: 2GiB, restart: always";
+        file("deploy", "drifter", smaller).ok();
         String boot = pair.shell("drifter", BOOT_ID);
-        type("update drifter --disk-size 2GiB").ok();
+        Cli.Answer grown = file("deploy", "drifter", fields).ok();
+        assertTrue(grown.err().contains("updating drifter without a restart (changed: diskSize)"), grown::toString);
+        assertEquals("4194304\n", pair.shell("drifter", "cat /sys/block/vda/size"));
+        file("deploy", "drifter", smaller).refused(6, "cannot shrink a disk of VM drifter from 2048 MiB");
+
+        type("update drifter --disk-size 3GiB").ok();
         type("device add drifter --disk 16MiB").ok();
         type("device add drifter --volume drifted:/data:size=32MiB").ok();
         pair.shell("drifter", "echo disk >/dev/vdb; echo volume >/data/file");

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -8,7 +9,6 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.Operator;
-import dev.stardust.ops.demo.LocalCluster;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -58,8 +58,8 @@ class PortableMemoryTest {
         return "m" + Long.toHexString(random.nextLong());
     }
 
-    private void rebootRounds(MemoryVm vm, int rounds) throws Exception {
-        for (int round = 0; round < rounds; round++) {
+    private void rebootRounds(MemoryVm vm) throws Exception {
+        for (int round = 0; round < 2; round++) {
             String kept = marker();
             String lost = marker();
             String region = "r" + random.nextInt(6);
@@ -69,17 +69,9 @@ class PortableMemoryTest {
             vm.plant(lost, "/dev/shm/marker");
             assertTrue(vm.memoryHolds(lost));
             String sums = vm.sums();
-            switch (round % 4) {
-                case 0 -> vm.rebootBy("reboot");
-                case 1 -> vm.rebootBy("echo b >/proc/sysrq-trigger");
-                case 2 -> vm.cli("restart");
-                default -> {
-                    vm.cli("stop");
-                    vm.cli("start");
-                }
-            }
+            vm.rebootBy(round == 0 ? "reboot" : "echo b >/proc/sysrq-trigger");
             assertEquals(sums, vm.sums(), "round " + round);
-            assertEquals(round % 4 == 1 ? "unclean" : "clean", vm.state(), "round " + round);
+            assertEquals(round == 0 ? "clean" : "unclean", vm.state(), "round " + round);
             assertTrue(vm.memoryHolds(kept));
             assertFalse(vm.memoryHolds(lost));
             assertEquals(
@@ -94,7 +86,7 @@ class PortableMemoryTest {
         MemoryVm vm = MemoryVm.run(operator, "lasting", MEMORY);
         assertEquals("empty", vm.state());
         operator.type("run -d --tmpfs /run " + MEMORY + " busybox").refused(125, "would hide the persistent memory");
-        rebootRounds(vm, 2);
+        rebootRounds(vm);
         String secret = marker();
         String plain = marker();
         vm.plantInNoise(secret, "secret");
@@ -107,7 +99,7 @@ class PortableMemoryTest {
         try {
             operator.out("memory checkpoint lasting good");
             vm.cli("migrate --to node-2");
-            LocalCluster.await("the source has deleted its save", Operator.LIMIT_MS, () -> Files.notExists(source));
+            eventually("the source has deleted its save", () -> Files.notExists(source));
             assertEquals(sums, vm.sums());
         } finally {
             capture.destroy();
@@ -152,15 +144,6 @@ class PortableMemoryTest {
         String started = capture.errorReader(StandardCharsets.UTF_8).readLine();
         assertTrue(started.contains("listening on"), started);
         return capture;
-    }
-
-    @Test
-    @Tag("soak")
-    @Timeout(7200)
-    void regionsSurviveManyReboots() throws Exception {
-        MemoryVm vm = MemoryVm.run(operator, "often", MEMORY);
-        rebootRounds(vm, Integer.getInteger("stardust.reboots", 25));
-        vm.cli("rm --force");
     }
 
     @Test

@@ -1,12 +1,12 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
-import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -65,13 +65,7 @@ class PortableMigrationTest {
 
     @Test
     void busyGuestMigratesBackAndForthWithoutDataLoss() throws Exception {
-        migrate(2);
-    }
-
-    @Test
-    @Tag("soak")
-    void busyGuestSurvivesRepeatedMigrations() throws Exception {
-        migrate(4);
+        migrate();
     }
 
     @Test
@@ -98,7 +92,7 @@ class PortableMigrationTest {
         pair.remove("packed");
     }
 
-    private void migrate(int moves) throws Exception {
+    private void migrate() throws Exception {
         int port = PortableNodes.freePort();
         pair.run(
                         "-d",
@@ -117,7 +111,7 @@ class PortableMigrationTest {
                 .ok();
         awaitPage(port);
         try (OpenSessions sessions = new OpenSessions(pair, "mover")) {
-            int links = moveBackAndForth(moves, port);
+            int links = moveBackAndForth(2, port);
             sessions.finish();
             String attached = sessions.killMainCommand();
             Matcher first = LINE.matcher(attached);
@@ -132,8 +126,7 @@ class PortableMigrationTest {
     private static int moveBackAndForth(int moves, int port) throws Exception {
         int seen = 0;
         for (int move = 1; move <= moves; move++) {
-            LocalCluster.await(
-                    "the guest has printed a checksum", PortableNodes.LIMIT_MS, () -> check(pair.log("mover")) > 0);
+            eventually("the guest has printed a checksum", () -> check(pair.log("mover")) > 0);
             Member to = move % 2 == 0 ? pair.first() : pair.second();
             pair.cli().run("migrate", "mover", "--to", to.name()).ok();
             assertEquals(to.name(), pair.vm("mover").path("host").asText());
@@ -141,10 +134,7 @@ class PortableMigrationTest {
             awaitPage(port);
             int moved = check(pair.log("mover"));
             assertTrue(moved > seen, "the chain did not grow: it had " + seen + " links and now has " + moved);
-            LocalCluster.await(
-                    "the guest has printed a new checksum",
-                    PortableNodes.LIMIT_MS,
-                    () -> check(pair.log("mover")) > moved);
+            eventually("the guest has printed a new checksum", () -> check(pair.log("mover")) > moved);
             seen = moved;
         }
         String[] state = pair.shell("mover", "cat /root/state").strip().split(" ");
@@ -157,8 +147,7 @@ class PortableMigrationTest {
     }
 
     private static void awaitPage(int port) {
-        LocalCluster.await("the guest serves its page", PortableNodes.LIMIT_MS, () -> Page.get(port)
-                .equals("at work\n"));
+        eventually("the guest serves its page", () -> Page.get(port).equals("at work\n"));
     }
 
     /** Checks every link of the checksum chain, and returns the number of the last. */

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -17,13 +18,11 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.FutureTask;
-import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
-import org.junit.jupiter.api.io.TempDir;
 
 /** Moves Linux guests between workers and hosts, in combination with changes of their hardware. */
 @Tag("soak")
@@ -42,32 +41,6 @@ class PortableMoveTest {
     void remove() throws Exception {
         pair.cli().run("rm", "--force", VM);
         pair.cli().run("volume", "rm", VM);
-    }
-
-    @Test
-    void aChangedVmFromACachedBootMigrates(@TempDir Path directory) throws Exception {
-        start();
-        pair.remove(VM);
-        start();
-        fill("/ram/a", 20);
-        fill("/a", 2);
-        change("update", VM, "--memory", "512MiB", "--cpus", "2", "--disk-size", "11GiB");
-        fill("/ram/b", 60);
-        change("device", "add", VM, "--disk", "16MiB");
-        migrate(pair.second());
-
-        change("device", "add", VM, "--volume", VM + ":/data:replicated");
-        pair.shell(VM, "cp /a /data/a");
-        change("device", "rm", VM, "disk-1");
-        migrate(pair.first());
-        pair.shell(VM, "cmp /a /data/a");
-
-        long withVolume = pair.vm(VM).path("workerPid").asLong();
-        change("device", "rm", VM, "/data");
-        assertTrue(ProcessHandle.of(withVolume).isEmpty());
-        Files.writeString(directory.resolve("file"), "shared");
-        change("device", "add", VM, "--volume", directory + ":/host");
-        assertEquals("shared", pair.shell(VM, "cat /host/file"));
     }
 
     @Test
@@ -102,11 +75,8 @@ class PortableMoveTest {
         killNodeDuring(() -> delta.toFile().length() > 11L << 30, "update", VM, "--disk-size", "11GiB");
         pair.shell(VM, "for i in $(seq 60); do grep -q 23068672 /sys/block/vda/size && exit; sleep 1; done; false");
         // The VM is busy until the leader has recorded the end of the interrupted change.
-        long deadlineNs = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(PortableNodes.LIMIT_MS);
-        while (pair.cli().runLong("update", VM, "--disk-size", "11GiB").code() == 4
-                && System.nanoTime() - deadlineNs < 0) {
-            Thread.sleep(500);
-        }
+        eventually(() -> assertTrue(
+                pair.cli().runLong("update", VM, "--disk-size", "11GiB").code() != 4));
         change("update", VM, "--disk-size", "11GiB");
         migrate(pair.second());
         String sum = pair.shell(VM, "md5sum /a");

@@ -1,5 +1,8 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.report.GuestRunner;
@@ -198,14 +201,11 @@ final class PortableNodes implements ExtensionContext.Store.CloseableResource {
     }
 
     void awaitState(String vm, String state) {
-        LocalCluster.await(vm + " is " + state, LIMIT_MS, () -> vm(vm).path("state")
-                .asText()
-                .equals(state));
+        eventually(() -> assertEquals(state, vm(vm).path("state").asText()));
     }
 
     void awaitReady(String vm) {
-        LocalCluster.await(
-                vm + " is ready", LIMIT_MS, () -> vm(vm).path("ready").asBoolean());
+        eventually(vm + " is ready", () -> vm(vm).path("ready").asBoolean());
     }
 
     /** Stops and removes a VM at once. */

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -85,9 +86,8 @@ class PortablePersistentBundleTest {
     }
 
     private String shell(String script) throws Exception {
-        LocalCluster.await(
+        eventually(
                 "db is ready",
-                PortableNodes.LIMIT_MS,
                 () -> cluster.client(node).get("/vms/db").path("ready").asBoolean());
         return run("exec", "db", "sh", "-c", script).ok().out();
     }
@@ -205,9 +205,8 @@ class PortablePersistentBundleTest {
         Path copy = Files.move(keyFile(), directory.resolve("copy"));
         FutureTask<Cli.Answer> start = new FutureTask<>(() -> run("start", "db"));
         new Thread(start, "start").start();
-        LocalCluster.await(
+        eventually(
                 "the VM reports the missing key",
-                PortableNodes.LIMIT_MS,
                 () -> cluster.client(node).get("/vms/db").toString().contains(keyFile() + " is missing"));
         Files.copy(copy, keyFile());
         start.get().ok();
@@ -216,9 +215,7 @@ class PortablePersistentBundleTest {
         removeGuest();
         Files.delete(keyFile());
         // The node notices the loss at its next periodic check.
-        while (run("cluster", "reset-key", "--yes").code() == CONFLICT) {
-            Thread.sleep(200);
-        }
+        eventually(() -> assertTrue(run("cluster", "reset-key", "--yes").code() != CONFLICT));
         startGuest();
         assertNotEquals(Files.readString(copy), Files.readString(keyFile()));
     }

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -11,7 +12,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
-import java.util.concurrent.Callable;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -56,18 +56,8 @@ class PortablePressureTest {
         return operator.with("deploy", "name: " + name + "\nvms: [{name: " + name + ", " + fields + "}]\n");
     }
 
-    private static void await(String what, Callable<Boolean> condition) {
-        LocalCluster.await(what, Operator.LIMIT_MS, () -> {
-            try {
-                return condition.call();
-            } catch (Exception | AssertionError e) {
-                throw new IllegalStateException(e);
-            }
-        });
-    }
-
     private void awaitEvent(String text) {
-        await("the event '" + text + "'", () -> operator.out("events").contains(text));
+        eventually("the event '" + text + "'", () -> operator.out("events").contains(text));
     }
 
     private long number(String file, String field) throws Exception {
@@ -93,22 +83,21 @@ class PortablePressureTest {
                 .ok();
         awaitEvent("dropped its page cache");
         awaitEvent("inflated its balloon");
-        await(
+        eventually(
                 "a new VM is refused",
                 () -> operator.with("plan", "name: late\nvms: [{name: late, memory: 32MiB}]\n")
                                 .refused(REFUSED, "node-1 is short of memory")
                         != null);
-        await("the balloon has grown", () -> number("/proc/vmstat", "balloon_inflate") > 0);
+        eventually(() -> assertTrue(number("/proc/vmstat", "balloon_inflate") > 0));
 
         operator.out("node ready node-2");
-        await("the VM has moved", () -> {
+        eventually(() -> {
             assertEquals(sum, operator.shell("web", "md5sum /m/a"), "the VM stays busy");
-            return operator.of("web", "host").equals("node-2");
+            assertEquals("node-2", operator.of("web", "host"));
         });
         awaitEvent("memory pressure: migrating it to node-2");
-        await(
-                "the balloon is empty",
-                () -> number("/proc/vmstat", "balloon_inflate") == number("/proc/vmstat", "balloon_deflate"));
+        eventually(() ->
+                assertEquals(number("/proc/vmstat", "balloon_inflate"), number("/proc/vmstat", "balloon_deflate")));
         assertEquals(sum, operator.shell("web", "md5sum /m/a"));
     }
 
@@ -133,7 +122,7 @@ class PortablePressureTest {
                     .ok();
             awaitEvent("memory pressure: the cgroup stardust-test-");
             for (String vm : operator.get("/vms").findValuesAsText("name")) {
-                await(
+                eventually(
                         vm + " is filled and no longer waits",
                         () -> GuestLog.read(operator.at().serialLog(vm)).ready()
                                 && (operator.of(vm, "state").equals("running")
@@ -145,7 +134,7 @@ class PortablePressureTest {
         } finally {
             stop();
             nodes = null;
-            await("the cgroup is empty", () -> cgroup.toFile().delete());
+            eventually("the cgroup is empty", () -> cgroup.toFile().delete());
         }
     }
 }

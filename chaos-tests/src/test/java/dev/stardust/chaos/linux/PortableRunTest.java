@@ -1,12 +1,12 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
-import dev.stardust.ops.demo.LocalCluster;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -101,8 +101,7 @@ class PortableRunTest {
                                 SERVE)
                         .ok()
                         .out());
-        LocalCluster.await("the guest serves its page", PortableNodes.LIMIT_MS, () -> Page.get(port)
-                .equals("a page of the guest\n"));
+        eventually("the guest serves its page", () -> Page.get(port).equals("a page of the guest\n"));
         assertEquals("a page of the guest\n", Page.get("127.0.0.2", everywhere));
         if (PortableNodes.ON_QEMU) { // On KVM a port without an address is published at all of the host's.
             assertThrows(
@@ -133,9 +132,8 @@ class PortableRunTest {
         pair.cli().run("start", "pages").ok();
         assertEquals("kept\n", pair.shell("pages", "cat /tmp/file"));
         pair.cli().run("kill", "pages").ok();
-        LocalCluster.await(
+        eventually(
                 "the VM's reason names the sender of the signal",
-                PortableNodes.LIMIT_MS,
                 () -> pair.vm("pages").path("reason").asText().endsWith("@127.0.0.1 sent signal 9"));
         pair.remove("pages");
     }
@@ -213,8 +211,7 @@ class PortableRunTest {
                                 "trap 'exit 3' USR1; echo up; while :; do /bin/busybox sleep 1; done")
                         .ok()
                         .out());
-        LocalCluster.await("the guest has printed 'up'", PortableNodes.LIMIT_MS, () -> pair.log("passing")
-                .contains("up"));
+        eventually("the guest has printed 'up'", () -> pair.log("passing").contains("up"));
         // Unlike in Docker, exec inherits only the environment: scripts rely on root and its home directory.
         String identity = "id -un; pwd; echo $A";
         assertEquals(

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -105,7 +106,7 @@ class PortableSharingTest {
     /** Before each heartbeat, the guest writes to its mappings and then verifies them. */
     private static void awaitVerified(String vm) {
         int before = log(vm).heartbeats().size();
-        LocalCluster.await(vm + " sends heartbeats", PortableNodes.LIMIT_MS, () -> {
+        eventually(vm + " sends heartbeats", () -> {
             GuestLog now = log(vm);
             assertEquals(List.of(), now.complaints());
             return now.heartbeats().size() > before + 1;
@@ -138,8 +139,7 @@ class PortableSharingTest {
     @Test
     void driverSeesAPlainDiskOnQemu() throws Exception {
         runTestGuest("plain", "qemu").ok();
-        LocalCluster.await("the guest finds no extension", PortableNodes.LIMIT_MS, () -> logText("plain")
-                .contains("sharing extension is needed"));
+        eventually("the guest finds no extension", () -> logText("plain").contains("sharing extension is needed"));
     }
 
     @Test
@@ -276,9 +276,8 @@ class PortableSharingTest {
         runLinux("first", "--disk sharing-cold busybox");
         long cached = operator.get("/vms/first/storage").path("l1Bytes").asLong();
         command("first", "prefetch /dev/vdb").ok();
-        LocalCluster.await(
+        eventually(
                 "the disk is in memory",
-                PortableNodes.LIMIT_MS,
                 () -> operator.get("/vms/first/storage").path("l1Bytes").asLong() >= cached + (15 << 20));
         assertFails(command("first", "map /dev/vdb"), 1, "only the layers");
 

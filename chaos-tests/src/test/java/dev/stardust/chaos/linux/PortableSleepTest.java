@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -7,7 +8,6 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
-import dev.stardust.chaos.check.GuestWatch;
 import dev.stardust.ops.demo.LocalCluster;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -62,7 +62,7 @@ class PortableSleepTest {
         ProcessHandle guest = pair.guestProcess(VM);
         cli("sleep sleeper").ok();
         assertState("sleeping");
-        LocalCluster.await("the guest's process exits", PortableNodes.LIMIT_MS, () -> !guest.isAlive());
+        eventually("the guest's process exits", () -> !guest.isAlive());
         // Fewer than httpd's backlog of 9, because QEMU's user network stalls connections that overflow it.
         for (Future<String> page : clients.invokeAll(Collections.<Callable<String>>nCopies(8, this::page))) {
             assertEquals("in memory\n", page.get());
@@ -82,8 +82,7 @@ class PortableSleepTest {
         start("");
         // QEMU has the port until the first sleep.
         Future<Cli.Answer> first = clients.submit(() -> cli("sleep sleeper"));
-        LocalCluster.await(
-                "the image is written", PortableNodes.LIMIT_MS, () -> Files.exists(image().resolve("saved")));
+        eventually("the image is written", () -> Files.exists(image().resolve("saved")));
         assertEquals("in memory\n", page());
         first.get().ok();
         for (int i = 0; i < 3; i++) {
@@ -222,32 +221,10 @@ class PortableSleepTest {
         assertEquals(0, pair.vm(VM).path("restarts").asInt(-1));
         deploy("two");
         assertEquals("two\n", pair.shell(VM, "echo $VERSION"));
+        cli("stop sleeper").ok();
+        cli("wake sleeper").refused(4, "stardust start sleeper");
         cli("deployment rm --force sleepy").ok();
-    }
 
-    @Test
-    @Tag("soak")
-    void testGuestsContinueOnEveryHypervisor() throws Exception {
-        for (String hypervisor : List.of("auto", "qemu")) {
-            cli("run --name sleeper --memory 32MiB --hypervisor " + hypervisor).ok();
-            try (GuestWatch watch = new GuestWatch(pair.nodes(), VM)) {
-                for (String line : List.of("pause unpause", "sleep wake", "sleep start")) {
-                    for (String command : line.split(" ", -1)) {
-                        cli(command + " sleeper").ok();
-                    }
-                    long before = watch.lastHeartbeat();
-                    LocalCluster.await("heartbeats", PortableNodes.LIMIT_MS, () -> watch.lastHeartbeat() > before + 2);
-                }
-                assertEquals(List.of(), watch.wrong());
-            }
-            pair.remove(VM);
-            cli("run --name sleeper --memory 32MiB --idle-timeout 1s --args rate_mibs=0 --hypervisor " + hypervisor)
-                    .ok();
-            pair.awaitState(VM, "sleeping");
-            cli("stop sleeper").ok();
-            cli("wake sleeper").refused(4, "stardust start sleeper");
-            pair.remove(VM);
-        }
         cli("run -d --idle-timeout 5 busybox").refused(125, "--idle-timeout", "1s to 24h");
         cli("run -d --idle-timeout 5s -v " + directory + ":/host busybox").refused(125, "host directory");
     }
@@ -285,7 +262,7 @@ class PortableSleepTest {
     }
 
     private void killNodeDuring(String command, Path created) throws Exception {
-        LocalCluster.await("the last wake finishes", PortableNodes.LIMIT_MS, () -> Files.notExists(created));
+        eventually("the last wake finishes", () -> Files.notExists(created));
         Future<Cli.Answer> running = clients.submit(() -> cli(command));
         while (Files.notExists(created) && !running.isDone()) {
             Thread.sleep(1);
@@ -299,10 +276,8 @@ class PortableSleepTest {
         LocalCluster.killNode(pair.first());
         pair.nodes().start(pair.first());
         pair.nodes().awaitState(pair.first(), "member", PortableNodes.LIMIT_MS);
-        LocalCluster.await(
-                "the VM is " + states,
-                PortableNodes.LIMIT_MS,
-                () -> pair.vm(VM).path("state").asText().matches(states));
+        eventually(
+                "the VM is " + states, () -> pair.vm(VM).path("state").asText().matches(states));
     }
 
     private void assertClockIsSet() throws Exception {

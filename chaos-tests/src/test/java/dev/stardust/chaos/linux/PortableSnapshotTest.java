@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -137,9 +138,8 @@ class PortableSnapshotTest {
         FutureTask<Cli.Answer> snapshot =
                 new FutureTask<>(() -> pair.cli().runLong("snapshot", "create", "grown", "--level", "19"));
         new Thread(snapshot).start();
-        LocalCluster.await(
+        eventually(
                 "the snapshot is being stored",
-                60_000,
                 () -> snapshot.isDone()
                         || pair.vm("grown").path("operation").asText().equals("storing a snapshot"));
         pair.cli().run("start", "grown").ok();
@@ -310,7 +310,7 @@ class PortableSnapshotTest {
                 List.of("C /root/changed  4 B -> 4 B", "D /root/gone  4 B", "A /root/new/"),
                 diff.lines().skip(1).toList(),
                 diff);
-        LocalCluster.await("a newer scheduled snapshot has replaced the first", PortableNodes.LIMIT_MS, () -> {
+        eventually("a newer scheduled snapshot has replaced the first", () -> {
             JsonNode all = pair.nodes().client(pair.first()).get("/snapshots");
             return all.findValuesAsText("name").toString().matches("\\[mine, timed-(?!1])[0-9]+]")
                     && all.findValuesAsText("memoryMib").equals(List.of("0", "0"));

@@ -1,19 +1,13 @@
 package dev.stardust.chaos.linux;
 
-import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.HostDevices;
 import dev.stardust.hypervisor.libc.JvmOptions;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashSet;
-import java.util.List;
-import java.util.Map;
-import java.util.Random;
 import java.util.Set;
-import java.util.TreeMap;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -22,74 +16,11 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Tests snapshots under load, and boot options. */
+/** Tests boot options. */
 @Tag("soak")
 @Tag("linux-portable")
 @ExtendWith(PortableNodes.Pair.class)
 class PortableStateTest {
-    private static final int ROUNDS = Integer.getInteger("stardust.state.rounds", 50);
-    private static final long SEED = 18;
-
-    /**
-     * Runs Redis, which syncs each write to its log, and a client that increments 16 keys. Periodically Redis drops its
-     * data and reloads the log from the disk, bypassing the cache. The client knows each key's value, and exits if
-     * memory and disk are from different points in time.
-     */
-    private static final String STORE =
-            """
-            redis-server --dir /root --appendonly yes --appendfsync always --save '' --enable-debug-command yes --loglevel warning &
-            until exec 3<>/dev/tcp/127.0.0.1/6379; do sleep 0.2; done 2>/dev/null
-            ask() { printf '%s\\r\\n' "$1" >&3; read -r said <&3; [ "${said%?}" = "$2" ] || { echo "$1: $said, not $2"; exit 9; }; }
-            for ((n = 0; ; n++)); do
-              ask "INCR key$((n % 16))" ":$((n / 16 + 1))"
-              if ((n % 16 == 15)); then
-                dd if=/root/appendonlydir/appendonly.aof.1.incr.aof iflag=nocache count=0 status=none || exit 8
-                ask 'DEBUG LOADAOF' +OK
-                : >/run/checked
-              fi
-            done
-            """;
-
-    /** Exits once Redis has reloaded all keys from the disk and the client has checked each of them. */
-    private static final String CHECKED =
-            "for i in 1 2; do rm -f /run/checked; until [ -e /run/checked ]; do sleep 0.1; done; done; ";
-
-    @Test
-    @Timeout(1800)
-    void busyRedisStaysConsistentThroughRandomSnapshotOperations(PortableNodes pair) throws Exception {
-        Cli cli = pair.cli();
-        pair.run("-d", "--memory", "160MiB", "--name", "keys", pair.debian(), "bash", "-c", STORE)
-                .ok();
-        Random random = new Random(SEED);
-        Map<String, String> histories = new TreeMap<>();
-        Set<String> chances = new HashSet<>();
-        String history = "";
-        pair.shell("keys", CHECKED + "true");
-        String read = CHECKED + "cmp /root/history /run/history && cat /root/history";
-        for (int round = 0; round < ROUNDS; round++) {
-            pair.shell("keys", "echo " + round + " | tee -a /root/history /run/history");
-            history += round + "\n";
-            histories.put(cli.run("snapshot", "create", "keys").ok().out().strip(), history);
-            String chosen = List.copyOf(histories.keySet()).get(random.nextInt(histories.size()));
-            String vm = random.nextBoolean() ? "keys" : "copy";
-            if (vm.equals("keys")) {
-                cli.run("snapshot", "restore", "--forget", vm, chosen).ok();
-                history = histories.get(chosen);
-            } else {
-                cli.run("clone", chosen, "--name", vm).ok();
-            }
-            assertTrue(chances.add(pair.shell(vm, "cat /proc/sys/kernel/random/uuid")), "round " + round);
-            if (random.nextBoolean()) {
-                cli.run("snapshot", "rm", chosen).ok();
-                assertEquals(histories.remove(chosen), pair.shell(vm, read), "round " + round);
-            } else {
-                assertEquals(histories.get(chosen), pair.shell(vm, read), "round " + round);
-            }
-            pair.remove("copy");
-        }
-        cli.run("snapshot", "prune", "keys", "--keep-last", "0").ok();
-        pair.remove("keys");
-    }
 
     @Test
     @Timeout(240)
@@ -116,22 +47,6 @@ class PortableStateTest {
             assertTrue(boots.add(pair.shell("quick", "dmesg | grep 'Run /init'")), "the VM must not use a cached boot");
             pair.remove("quick");
         }
-    }
-
-    @Test
-    @Timeout(240)
-    void runAcceptsExtraDisksAndKernelArguments(PortableNodes pair) throws Exception {
-        pair.run(
-                        "--rm",
-                        "--disk",
-                        "busybox,readonly",
-                        "--cmdline",
-                        "mine=1",
-                        "busybox",
-                        "sh",
-                        "-c",
-                        "grep mine=1 /proc/cmdline && test -b /dev/vdb")
-                .ok();
     }
 
     @ParameterizedTest

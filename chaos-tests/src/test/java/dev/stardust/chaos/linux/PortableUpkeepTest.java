@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -9,49 +10,33 @@ import dev.stardust.chaos.Operator;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.FutureTask;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
-import org.junit.jupiter.api.io.CleanupMode;
-import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.api.extension.ExtendWith;
 
 /** Tests reboots, health checks, failover, host shutdowns and volume migration of Linux VMs on three hosts. */
 @Tag("linux-portable")
 @Timeout(480)
+@ExtendWith(SharedCluster.class)
+@Order(4)
 class PortableUpkeepTest {
     private static final String VM = "image: busybox, memory: 128MiB, hypervisor: " + PortableNodes.HYPERVISOR
             + ", networks: [], placement: {prefer: {doomed: 'yes'}}, ";
-
-    @TempDir(cleanup = CleanupMode.ON_SUCCESS)
-    static Path folder;
 
     private static LocalCluster nodes;
     private static Operator operator;
 
     @BeforeAll
-    static void start() throws Exception {
-        nodes = new LocalCluster(folder);
-        int ports = LocalCluster.freePortBase(3);
-        for (int n = 0; n < 3; n++) {
-            nodes.add("node-" + (n + 1), "127.0.0.1", ports + 10 * n, PortableNodes::emulating);
-        }
-        nodes.form(Operator.LIMIT_MS);
-        operator = new Operator(nodes, nodes.member("node-1"));
-        SmallKernel.buildBusybox(Cli.of(nodes, operator.at()));
+    static void start(ThreeHosts hosts) throws Exception {
+        nodes = hosts.nodes();
+        operator = hosts.user();
         operator.out("node label node-3 doomed=yes");
-    }
-
-    @AfterAll
-    static void end() {
-        if (nodes != null) {
-            nodes.close();
-        }
     }
 
     @Test
@@ -69,9 +54,8 @@ class PortableUpkeepTest {
         awaitHealthy();
         assertTrue(operator.out("events web").contains("its health check failed"));
         operator.type("exec web reboot");
-        LocalCluster.await(
+        eventually(
                 "the guest's reboot is in the events",
-                Operator.LIMIT_MS,
                 () -> operator.get("/events?name=web").toString().contains("the guest is rebooting"));
         awaitHealthy();
         assertEquals("x\nx\nx\n 1", operator.shell("web", "cat /lives") + " " + operator.of("web", "restarts"));
@@ -101,16 +85,13 @@ class PortableUpkeepTest {
 
         assertEquals("256", operator.of("grown", "memoryMib"));
         assertEquals("2\nkept\n4194304\n32768\n", operator.shell("grown", "nproc; cat /kept /sys/block/vd[ab]/size"));
-        LocalCluster.await(
-                "node-3 has removed its copy",
-                Operator.LIMIT_MS,
-                () -> !Files.exists(doomed.data().resolve("vms/grown")));
+        eventually(
+                "node-3 has removed its copy", () -> !Files.exists(doomed.data().resolve("vms/grown")));
         operator.out("deployment rm --force grown");
     }
 
     private static void awaitHealthy() {
-        LocalCluster.await("VM web is healthy", Operator.LIMIT_MS, () -> operator.of("web", "health")
-                .equals("healthy"));
+        eventually("VM web is healthy", () -> operator.of("web", "health").equals("healthy"));
     }
 
     @Test
@@ -129,8 +110,7 @@ class PortableUpkeepTest {
                 .ok();
         Member doomed = nodes.member("node-3");
         operator.awaitFailoverReady("db");
-        LocalCluster.await("VM pet is ready", Operator.LIMIT_MS, () -> operator.of("pet", "ready")
-                .equals("true"));
+        eventually("VM pet is ready", () -> operator.of("pet", "ready").equals("true"));
         operator.shell("pet", "until test -s /data/lives; do sleep 0.1; done; echo kept >/data/lives");
         operator.out("snapshot create pet");
         operator.awaitFailoverReady("pet");
@@ -151,7 +131,7 @@ class PortableUpkeepTest {
         assertTrue(operator.out("explain pet").contains("from snapshot pet-1, which loses up to"));
 
         operator.startNode(doomed);
-        LocalCluster.await("node-3 has deleted its stale volumes", Operator.LIMIT_MS, () -> Stream.of("rows", "own")
+        eventually("node-3 has deleted its stale volumes", () -> Stream.of("rows", "own")
                 .noneMatch(
                         volume -> Files.exists(doomed.data().resolve("volumes").resolve(volume))));
         assertTrue(operator.out("snapshot ls db").contains("left behind on node-3"));
@@ -254,7 +234,7 @@ class PortableUpkeepTest {
     }
 
     private static void awaitGone(Member host) {
-        LocalCluster.await(host.name() + " has deleted the VM's files and volumes", Operator.LIMIT_MS, () -> Stream.of(
+        eventually(host.name() + " has deleted the VM's files and volumes", () -> Stream.of(
                         "volumes/log", "volumes/bulk", "vms/cargo")
                 .noneMatch(path -> Files.exists(host.data().resolve(path))));
     }

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -131,9 +132,8 @@ class PublishedImagesTest {
     }
 
     private void awaitEvent(String host, String text) {
-        LocalCluster.await(
+        eventually(
                 "the download " + text,
-                LIMIT_MS,
                 () -> nodes.client(nodes.member(host)).get("/events").toString().contains(url + " " + text));
     }
 
@@ -237,9 +237,9 @@ class PublishedImagesTest {
         LocalCluster.killNode(nodes.member("else-0"));
         int before = proxy.requests().size();
         nodes.start(nodes.member("else-0"));
-        LocalCluster.await("the download resumes", LIMIT_MS, () -> proxy.requests().stream()
-                .skip(before)
-                .anyMatch(request -> request.contains(withheld)));
+        eventually(
+                "the download resumes",
+                () -> proxy.requests().stream().skip(before).anyMatch(request -> request.contains(withheld)));
 
         LocalCluster.killHost(nodes.member("else-0"));
         there = Cli.of(nodes, nodes.member("else-2"));
@@ -266,11 +266,11 @@ class PublishedImagesTest {
         awaitEvent("else-0", "is stalled");
         // On a busy host, the recording of the first boot ends before the guest has read its disk.
         there.run("run", "--rm", url, "true").ok();
-        LocalCluster.await("the boot set is recorded", LIMIT_MS, () -> nodes.client(node)
+        eventually("the boot set is recorded", () -> nodes.client(node)
                 .post("/images/app/publication", Map.of())
                 .path("config")
                 .has("bootSet"));
-        LocalCluster.await("the guest waits", LIMIT_MS, () -> nodes.client(node)
+        eventually("the guest waits", () -> nodes.client(node)
                 .get("/vms/lazy")
                 .path("reason")
                 .asText()

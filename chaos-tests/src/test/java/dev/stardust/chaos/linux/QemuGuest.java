@@ -1,5 +1,9 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.await;
+import static dev.stardust.testing.Eventually.eventually;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.bench.Qmp;
@@ -14,11 +18,10 @@ import java.net.UnixDomainSocketAddress;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 
 /** A Linux guest under QEMU's emulation, whose agent is reached through a virtio-serial port. */
@@ -70,17 +73,6 @@ final class QemuGuest implements AutoCloseable {
         return new QemuGuest(folder, process);
     }
 
-    static <T> T await(CompletionStage<T> stage) throws Exception {
-        try {
-            return stage.toCompletableFuture().get(LIMIT_S, TimeUnit.SECONDS);
-        } catch (ExecutionException e) {
-            if (e.getCause() instanceof Exception cause) {
-                throw cause;
-            }
-            throw e;
-        }
-    }
-
     /** Connects to its agent, once it is ready. */
     GuestAgent connect() throws Exception {
         SocketChannel channel = listening(folder.resolve("agent.sock"));
@@ -125,10 +117,12 @@ final class QemuGuest implements AutoCloseable {
 
     /** Waits until the serial log contains the text. */
     void awaitSerial(String text) throws Exception {
-        while (!serial().contains(text)) {
-            requireTime("the serial log has no " + text);
-            Thread.sleep(20);
-        }
+        eventually(Duration.ofSeconds(LIMIT_S), "the serial log has " + text, () -> {
+            boolean runs = process.isAlive();
+            boolean printed = serial().contains(text);
+            assertTrue(printed || runs, Files.readString(folder.resolve("qemu.log")) + serial());
+            return printed;
+        });
     }
 
     /** Runs a shell script in the guest and returns its output. */

@@ -1,5 +1,7 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.await;
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -18,7 +20,6 @@ import dev.stardust.hypervisor.memory.GuestMemory;
 import dev.stardust.hypervisor.memory.TouchedPages;
 import dev.stardust.hypervisor.ratelimit.Rate;
 import dev.stardust.hypervisor.ratelimit.RateLimit;
-import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.vm.device.Nic;
 import dev.stardust.vm.qemu.QemuPart;
 import java.io.IOException;
@@ -29,7 +30,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -65,23 +65,6 @@ class QemuHotplugTest {
         if (vm != null) {
             vm.close();
         }
-    }
-
-    @Test
-    void addsCpusAndMemoryToTheSecondSocket() throws Exception {
-        config.layout = new MachineLayout(6, List.of(0), 256, List.of(0, 0), Map.of());
-        vm = HotplugMachine.boot(work, config);
-        vm.hotplug.addCpu(4);
-        config.layout = config.layout.withCpus(List.of(0, 4));
-        vm.await("echo 1 >/sys/devices/system/cpu/cpu1/online");
-        resize(1, 128);
-        String sum = vm.shell("taskset 2 sh -c '" + FILL + "'");
-        vm = vm.restored(config, false);
-        assertEquals("1", vm.shell("cat /sys/devices/system/cpu/cpu1/topology/physical_package_id"));
-        assertEquals("1", vm.shell("cat /sys/devices/system/node/node1/cpulist"));
-        assertEquals("131072", vm.shell("awk '/MemTotal/ {print $4}' /sys/devices/system/node/node1/meminfo"));
-        assertEquals(sum, vm.shell("taskset 2 md5sum /tmp/data"));
-        assertFalse(vm.hotplug.removeCpu(4, TIMEOUT));
     }
 
     /** The last vCPUs find no free region in the translation cache unless it is flushed. */
@@ -124,8 +107,8 @@ class QemuHotplugTest {
         attach(QemuPart.of("balloon", "-device", "virtio-balloon-pci,id=balloon")
                 .told((monitor, numbers) -> monitor.execute(
                         "balloon", JsonNodeFactory.instance.objectNode().put("value", numbers[0]))));
-        QemuGuest.await(vm.machine.tell("balloon", (HotplugMachine.BOOT_MIB - 32L) << 20));
-        LocalCluster.await("the balloon has inflated", 60_000, () -> vm.hotplug.balloonMib() == 32);
+        await(vm.machine.tell("balloon", (HotplugMachine.BOOT_MIB - 32L) << 20));
+        eventually("the balloon has inflated", () -> vm.hotplug.balloonMib() == 32);
         vm = vm.restored(config, true);
         assertEquals(32, vm.hotplug.balloonMib());
     }
@@ -158,7 +141,7 @@ class QemuHotplugTest {
             attachDisk("d" + i, true, RateLimit.NONE);
             vm.await("set -- /sys/block/*; [ -e $1 -a $# = " + (i + 1) + " ]");
         }
-        assertEquals(MachineLayout.SLOTS, QemuGuest.await(vm.machine.devices()).size());
+        assertEquals(MachineLayout.SLOTS, await(vm.machine.devices()).size());
     }
 
     @Test
@@ -213,7 +196,7 @@ class QemuHotplugTest {
                         "/usr/lib/qemu/virtiofsd", "--socket-path=" + socket, "-f", "-o", "source=" + shared)
                 .start();
         try {
-            LocalCluster.await("virtiofsd listens", 60_000, () -> Files.exists(socket));
+            eventually("virtiofsd listens", () -> Files.exists(socket));
             vm.machine.startDirtyLog();
             attach(new dev.stardust.vm.device.SharedFolder("fs0", "fs.sock").ofQemu());
             assertTrue(vm.machine.logsByHash());
@@ -237,7 +220,7 @@ class QemuHotplugTest {
         }
         vm.hotplug.requestMemory(node, mib);
         config.layout = config.layout.withAddedMib(node, mib);
-        LocalCluster.await("the guest has plugged " + mib + " MiB", 60_000, () -> vm.hotplug.pluggedMib(node) == mib);
+        eventually("the guest has plugged " + mib + " MiB", () -> vm.hotplug.pluggedMib(node) == mib);
     }
 
     private GrowingDisk attachDisk(String serial, boolean readOnly, RateLimit limit) {

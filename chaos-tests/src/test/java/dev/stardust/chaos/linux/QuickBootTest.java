@@ -1,7 +1,8 @@
 package dev.stardust.chaos.linux;
 
-import static dev.stardust.chaos.linux.QemuGuest.await;
 import static dev.stardust.chaos.linux.QemuGuest.shell;
+import static dev.stardust.testing.Eventually.await;
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -77,9 +78,7 @@ class QuickBootTest {
                 GuestAgent agent = guest.connect()) {
             assertTrue(await(agent.metrics()).get("disk_total_bytes") < DISK_BYTES / 2);
             await(agent.startWorkload(GuestCommand.of("sleep", "1000"), Map.of()));
-            while (await(agent.metrics()).get("disk_total_bytes") < DISK_BYTES / 2) {
-                Thread.sleep(100);
-            }
+            eventually(() -> assertTrue(await(agent.metrics()).get("disk_total_bytes") >= DISK_BYTES / 2));
             assertEquals("", shell(agent, "until [ -e /sys/module/overlay ]; do sleep 0.2; done"));
         }
     }

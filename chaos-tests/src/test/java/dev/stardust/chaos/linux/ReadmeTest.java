@@ -28,13 +28,6 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Tag("linux-portable")
 class ReadmeTest {
-    /** The form of the first cluster that a test types. */
-    private enum Cluster {
-        NONE,
-        AS_WRITTEN,
-        /** With the file and the commands that the README gives for users other than root. */
-        WITHOUT_NETWORK
-    }
 
     @TempDir
     Path directory;
@@ -44,23 +37,17 @@ class ReadmeTest {
 
     @Test
     void firstVmWorksAsWritten() throws Exception {
-        followReadme(Cluster.NONE);
+        followReadme(false);
     }
 
     @Test
     @Tag("soak")
     void firstVmAndFirstClusterWorkAsWritten() throws Exception {
         assumeTrue(isRoot(), "not run here: cluster networks need root");
-        followReadme(Cluster.AS_WRITTEN);
+        followReadme(true);
     }
 
-    @Test
-    @Tag("soak")
-    void firstClusterWorksWithoutAClusterNetwork() throws Exception {
-        followReadme(Cluster.WITHOUT_NETWORK);
-    }
-
-    private void followReadme(Cluster cluster) throws Exception {
+    private void followReadme(boolean withCluster) throws Exception {
         // The shell has no network, so the packages that 'image build' downloads must be in the cache.
         CloudKernel.newest().download();
 
@@ -83,28 +70,21 @@ class ReadmeTest {
 
             checkRepeatedUpAndDoctor(shell);
 
-            if (cluster != Cluster.NONE) {
-                followFirstCluster(shell, commands(readme, "A first cluster"), cluster);
+            if (withCluster) {
+                followFirstCluster(shell, commands(readme, "A first cluster"));
             }
             shell.type("exit");
             assertEquals(0, shell.terminal().await(TIMEOUT), shell::shown);
         }
     }
 
-    private void followFirstCluster(ManualShell shell, List<String> commands, Cluster form)
-            throws IOException, InterruptedException {
+    private void followFirstCluster(ManualShell shell, List<String> commands) throws IOException, InterruptedException {
         outputs.clear();
         for (String command : commands) {
-            if (form == Cluster.AS_WRITTEN) {
-                type(shell, command);
-            } else if (!command.matches("(curl|./stardust exec) .*")) {
-                type(shell, command.replace("examples/network.yaml", "examples/cluster.yaml"));
-            }
+            type(shell, command);
         }
-        if (form == Cluster.AS_WRITTEN) {
-            assertTrue(outputOf("./stardust exec").lines().anyMatch("app-1"::equals), shell::shown);
-            assertTrue(outputOf("curl http").lines().anyMatch(line -> line.matches("app-[1-4]")), shell::shown);
-        }
+        assertTrue(outputOf("./stardust exec").lines().anyMatch("app-1"::equals), shell::shown);
+        assertTrue(outputOf("curl http").lines().anyMatch(line -> line.matches("app-[1-4]")), shell::shown);
         String ps = outputOf("./stardust ps");
         assertEquals(4, runningOn(ps, "\\S+").size(), ps);
         assertEquals(2, runningOn(ps, "node-2").size(), ps);

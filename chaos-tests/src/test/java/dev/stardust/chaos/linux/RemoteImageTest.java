@@ -1,5 +1,7 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -137,8 +139,7 @@ class RemoteImageTest {
         String script = "echo hello; exec sleep 100000";
         cli.run("run", "-d", "--name", "far", "--host", here.name(), "distant", "sh", "-c", script)
                 .ok();
-        LocalCluster.await(
-                "the guest has printed hello", LIMIT_MS, () -> log("far").contains("hello"));
+        eventually("the guest has printed hello", () -> log("far").contains("hello"));
         long fetched = fetchedBytes() - before;
         System.out.printf(
                 "RemoteImageTest: at the first guest output, after %.1f s, %.1f of %.0f MB were fetched%n",
@@ -155,7 +156,7 @@ class RemoteImageTest {
             awaitReason(WAITING);
             String listed = cli.run("ps").ok().out();
             assertTrue(listed.matches("(?s).*\nfar +running .*" + WAITING + ".*"), listed);
-            LocalCluster.await("the node has logged the missing chunks", LIMIT_MS, () -> nodeLog()
+            eventually("the node has logged the missing chunks", () -> nodeLog()
                     .contains("cannot fetch the missing chunks of disk "));
             assertFalse(reading.isDone(), "the read completed although its data is unreachable");
             signal("CONT");
@@ -189,10 +190,8 @@ class RemoteImageTest {
     }
 
     private static void awaitReason(String reason) {
-        LocalCluster.await(
-                "the reason of VM far is '" + reason + "'",
-                LIMIT_MS,
-                () -> nodes.client(here).get("/vms/far").path("reason").asText().equals(reason));
+        eventually(() -> assertEquals(
+                reason, nodes.client(here).get("/vms/far").path("reason").asText()));
     }
 
     /** Makes the guest read part of its disk. The output starts with the hash. */

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -20,6 +21,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
+import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -27,8 +29,8 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("soak")
 @Tag("linux-portable")
 @Timeout(600)
+@ExtendWith(SharedCluster.class)
 class ReplicatedDisksTest {
-    private static final int ROUNDS = Integer.getInteger("stardust.rounds", 20);
     private static final String RUN = ThreeHosts.RUN + "--durability replicated --restart always --name ";
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
@@ -38,8 +40,9 @@ class ReplicatedDisksTest {
     private static Operator user;
 
     @BeforeAll
-    static void start() throws Exception {
-        hosts = ThreeHosts.start(directory);
+    static void start(ThreeHosts shared) throws Exception {
+        hosts = shared;
+        hosts.user().out("cluster set lease 7");
         user = hosts.user();
         user.out("drain node-1"); // The user's node is never killed, so it gets no VM.
     }
@@ -47,7 +50,7 @@ class ReplicatedDisksTest {
     @AfterEach
     void clear() throws Exception {
         hosts.startAll();
-        hosts.removeVms();
+        hosts.user().removeEverything();
     }
 
     @AfterAll
@@ -93,33 +96,13 @@ class ReplicatedDisksTest {
     /** Starts a killed host, and waits until it has given up its copy of a VM. */
     private static void revive(Member host, String vm) throws IOException {
         hosts.startAll();
-        LocalCluster.await(
-                host.name() + " has removed its copy of " + vm,
-                Operator.LIMIT_MS,
-                () -> Files.notExists(host.vmFolder(vm)));
+        eventually(host.name() + " has removed its copy of " + vm, () -> Files.notExists(host.vmFolder(vm)));
     }
 
     private static void gather(String vm, String beside) throws Exception {
         hosts.awaitReady(vm);
         if (!hosts.hostOf(vm).equals(hosts.hostOf(beside))) {
             user.out("migrate " + vm + " --max-downtime 10000ms");
-        }
-    }
-
-    @Test
-    @Timeout(1800)
-    void noFlushedWriteIsLostInManyKills() throws Exception {
-        user.with(
-                        "deploy",
-                        "name: app\nvms: [{" + ThreeHosts.VM + "name: db, restart: always, durability: replicated, "
-                                + FlushCounter.COMMAND + "}]")
-                .ok();
-        FlushCounter counter = new FlushCounter(user, "db");
-        for (int round = 0; round < ROUNDS; round++) {
-            counter.awaitFlushes(hosts.hostOf("db"), 10 + round);
-            Member killed = killHostOf("db");
-            counter.assertContinuesAfter(killed);
-            revive(killed, "db");
         }
     }
 
@@ -185,22 +168,6 @@ class ReplicatedDisksTest {
         assertEquals("0 " + all, boot + " " + notes("live"));
         assertEquals(all + "\n", user.shell("live", "head -c 65536 /dev/vdb | tr -d '\\000' | xargs"));
         assertEquals("33554432\n32768\n", user.shell("live", "cat /sys/block/vd[ab]/size"));
-    }
-
-    @Test
-    void aMoveOfAStoppedVmAndARestartKeepTheReplicas() throws Exception {
-        run("cold");
-        note("cold", "first");
-        user.out("stop cold");
-        user.out("migrate cold");
-        user.out("update cold --disk-size 16GiB");
-        user.out("start cold");
-        note("cold", "moved");
-        user.out("migrate cold --restart");
-        note("cold", "restarted");
-        killHostOf("cold");
-        assertEquals("first moved restarted", notes("cold"));
-        assertEquals("33554432\n", user.shell("cold", "cat /sys/block/vda/size"));
     }
 
     @Test

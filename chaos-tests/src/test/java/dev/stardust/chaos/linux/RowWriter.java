@@ -1,9 +1,9 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.stardust.chaos.Operator;
-import dev.stardust.ops.demo.LocalCluster;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -24,36 +24,9 @@ final class RowWriter implements AutoCloseable {
 
     private static final AtomicInteger LAST_ROW = new AtomicInteger();
 
-    private final Protocol protocol;
     private final Set<String> acknowledged = ConcurrentHashMap.newKeySet();
     private final List<FutureTask<Void>> clients = new ArrayList<>();
     private volatile boolean stopped;
-
-    /** One connection to a server. */
-    interface Session {
-        /** Returns the server's copy of the row. */
-        String store(String row) throws IOException;
-    }
-
-    interface Protocol {
-        Session open(Socket socket) throws IOException;
-    }
-
-    RowWriter(Protocol protocol) {
-        this.protocol = protocol;
-    }
-
-    /** Creates clients that send and receive each row as a line. */
-    RowWriter() {
-        this(socket -> {
-            BufferedReader in =
-                    new BufferedReader(new InputStreamReader(socket.getInputStream(), StandardCharsets.US_ASCII));
-            return row -> {
-                socket.getOutputStream().write((row + "\n").getBytes(StandardCharsets.US_ASCII));
-                return in.readLine();
-            };
-        });
-    }
 
     /**
      * Starts a client.
@@ -83,11 +56,13 @@ final class RowWriter implements AutoCloseable {
         try (Socket socket = new Socket()) {
             socket.connect(server, Operator.LIMIT_MS);
             socket.setSoTimeout(Operator.LIMIT_MS);
-            Session session = protocol.open(socket);
+            BufferedReader in =
+                    new BufferedReader(new InputStreamReader(socket.getInputStream(), StandardCharsets.US_ASCII));
             for (int i = 0; i < rows && isWriting(); i++) {
                 Thread.sleep(pauseMs);
                 String row = "row-" + LAST_ROW.incrementAndGet();
-                assertEquals(row, session.store(row), "the response of " + server);
+                socket.getOutputStream().write((row + "\n").getBytes(StandardCharsets.US_ASCII));
+                assertEquals(row, in.readLine(), "the response of " + server);
                 acknowledged.add(row);
             }
         }
@@ -96,9 +71,8 @@ final class RowWriter implements AutoCloseable {
     /** Fails if a client has failed during that step, or if no more rows are stored after it. */
     void assertUnharmedBy(String step) throws InterruptedException {
         int before = acknowledged.size();
-        LocalCluster.await(
+        eventually(
                 "rows are stored after " + step,
-                Operator.LIMIT_MS,
                 () -> acknowledged.size() > before + 2 || clients.stream().anyMatch(FutureTask::isDone));
         for (FutureTask<Void> client : clients) {
             if (client.isDone()) {

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -97,7 +98,7 @@ class SaveDeviceTest {
         moveTheStoppedVm();
 
         restartWith("");
-        LocalCluster.await("the saves have left the device", Operator.LIMIT_MS, () -> !isOnDevice());
+        eventually("the saves have left the device", () -> !isOnDevice());
         unmount();
         assertFalse(operator.out("tier ls").contains("saves"));
         vm.cli("start");
@@ -152,7 +153,7 @@ class SaveDeviceTest {
 
     private void moveTheStoppedVm() throws Exception {
         vm.cli("migrate --to node-1");
-        LocalCluster.await("the source has deleted its save", Operator.LIMIT_MS, () -> !isOnDevice());
+        eventually("the source has deleted its save", () -> !isOnDevice());
         Path ballast = Files.write(
                 device.resolve("ballast"), new byte[(int) device.toFile().getUsableSpace()]);
         assertFails("migrate db --to node-2", "its device for saves needs");

@@ -1,15 +1,16 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.Operator;
-import dev.stardust.ops.demo.LocalCluster;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.Locale;
 
 /** Real servers, whose images have the habits of their official images. {@link BuiltImages} builds them. */
@@ -51,9 +52,6 @@ enum Server {
             "redis-cli set word kept",
             "redis-cli get word",
             "DB saved on disk");
-
-    /** An emulated guest needs minutes to create a database. */
-    private static final int START_MS = 600_000;
 
     private final int port;
     private final String volume;
@@ -122,7 +120,7 @@ enum Server {
 
     private void start(Operator user, String name, String run) throws Exception {
         user.out(run);
-        LocalCluster.await(name + " has started or exited", START_MS, () -> {
+        eventually(Duration.ofMinutes(10), name + " has started or exited", () -> {
             return OrdinaryImage.log(user, name).contains(started)
                     || !user.of(name, "state").equals("running");
         });
@@ -130,7 +128,7 @@ enum Server {
     }
 
     private void awaitResponse(String address, int published) {
-        LocalCluster.await("the published port responds with " + response, Operator.LIMIT_MS, () -> {
+        eventually("the published port responds with " + response, () -> {
             StringBuilder received = new StringBuilder();
             try (Socket socket = new Socket(address, published)) {
                 socket.setSoTimeout(30_000);

@@ -1,18 +1,16 @@
 package dev.stardust.chaos.linux;
 
-import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.Operator;
 import dev.stardust.chaos.lab.SharedLibraries;
-import dev.stardust.ops.demo.LocalCluster;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
-import java.util.concurrent.Callable;
 
 /**
  * A sqlite3 shell that keeps running in a guest. Its database has the table {@code t}.
@@ -64,7 +62,7 @@ record Sqlite(Operator user, String vm, String database, String files) {
 
     /** Waits until the database's previous VM has lost its lease. */
     void awaitRows(int rows) throws Exception {
-        await(vm + " can use the database", () -> !run(CHECK).contains("disk I/O error"));
+        eventually(vm + " can use the database", () -> !run(CHECK).contains("disk I/O error"));
         assertRows(rows);
     }
 
@@ -76,10 +74,6 @@ record Sqlite(Operator user, String vm, String database, String files) {
         String output = run(CHECK);
         assertTrue(output.contains("disk I/O error"), output);
         String event = "SQLite database " + database + " (disk I/O error): " + holder + " has it open";
-        await("an event explains the refusal", () -> user.out("events").contains(event));
-    }
-
-    private static void await(String what, Callable<Boolean> condition) {
-        LocalCluster.await(what, Operator.LIMIT_MS, () -> assertDoesNotThrow(condition::call));
+        eventually("an event explains the refusal", () -> user.out("events").contains(event));
     }
 }

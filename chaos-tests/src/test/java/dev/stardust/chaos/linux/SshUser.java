@@ -1,10 +1,10 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.External;
-import dev.stardust.ops.demo.LocalCluster;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -32,10 +32,7 @@ final class SshUser implements AutoCloseable {
     /** A running script. */
     record Script(Process process, Path out, Path err) {
         void awaitOutput(String text) {
-            LocalCluster.await(
-                    "the script prints " + text,
-                    PortableNodes.LIMIT_MS,
-                    () -> read(out).contains(text) || !process.isAlive());
+            eventually("the script prints " + text, () -> read(out).contains(text) || !process.isAlive());
             assertTrue(read(out).contains(text), () -> read(out) + read(err));
         }
 

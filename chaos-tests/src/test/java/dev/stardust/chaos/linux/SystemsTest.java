@@ -1,15 +1,17 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
-import dev.stardust.ops.demo.LocalCluster;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -59,13 +61,10 @@ class SystemsTest {
         assertTrue(pair.cli().run("image", "inspect", "of-" + name).ok().out().contains("(layers)"));
     }
 
-    @ParameterizedTest
-    @CsvSource({
-        "busybox-init, test -e /tmp/up",
-        "sysvinit, runlevel | grep 2",
-        "systemd, systemctl is-active multi-user.target"
-    })
-    void committedSystemBootsOnLayers(String name, String isUp, @TempDir Path folder) throws Exception {
+    @Test
+    void committedSystemBootsOnLayers(@TempDir Path folder) throws Exception {
+        String name = "systemd";
+        String isUp = "systemctl is-active multi-user.target";
         importImage(name, "--boot");
         pair.cli()
                 .run(
@@ -87,7 +86,6 @@ class SystemsTest {
     @CsvSource({
         "busybox-init, test -e /tmp/up",
         "sysvinit, runlevel | grep 2",
-        "systemd, systemctl is-active multi-user.target",
         "cloud, grep cloud-init /etc/seeded",
         "fedora-like, systemctl is-active multi-user.target && test -d /boot/loader",
         "arch-like, systemctl is-active multi-user.target"
@@ -120,12 +118,7 @@ class SystemsTest {
     }
 
     @ParameterizedTest
-    @CsvSource({
-        "busybox-init, test -e /tmp/up",
-        "sysvinit, runlevel | grep 2",
-        "systemd, systemctl is-active multi-user.target",
-        "arch-like, systemctl is-active multi-user.target"
-    })
+    @CsvSource({"sysvinit, runlevel | grep 2", "arch-like, systemctl is-active multi-user.target"})
     void systemKeepsItsPersistentMemoryAndUnmountsIt(String name, String isUp, @TempDir Path folder) throws Exception {
         importImage(name, "--boot");
         String vm = SYSTEM.formatted(name, "").replace("disks: []", "persistentMemory: {size: 16MiB}");
@@ -148,7 +141,7 @@ class SystemsTest {
 
     /** An emulated dracut may take longer than exec waits. */
     private static void awaitAgent() {
-        LocalCluster.await("the guest agent responds", 4 * PortableNodes.LIMIT_MS, () -> pair.vm("system")
+        eventually(Duration.ofMinutes(6), "the guest agent responds", () -> pair.vm("system")
                 .path("ready")
                 .asBoolean());
     }

@@ -1,14 +1,13 @@
 package dev.stardust.chaos.linux;
 
-import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.Operator;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import java.io.IOException;
-import java.nio.file.Path;
+import java.nio.file.Files;
 
-/** Three nodes with the image busybox and the shortest lease, for tests that kill and stop hosts. */
-record ThreeHosts(LocalCluster nodes, Operator user) implements AutoCloseable {
+/** Three node processes on loopback with TLS, for tests that kill and stop hosts. */
+record ThreeHosts(LocalCluster nodes, Operator user) implements SharedCluster.Hosts {
     /** The start of a command that runs a small Linux VM in the background. */
     static final String RUN = "run -d --net none -m 128MiB --hypervisor " + PortableNodes.HYPERVISOR + " ";
 
@@ -17,22 +16,27 @@ record ThreeHosts(LocalCluster nodes, Operator user) implements AutoCloseable {
             "image: busybox, memory: 128MiB, hypervisor: " + PortableNodes.HYPERVISOR + ", networks: [], ";
 
     /** Starts the nodes. The user's commands go to node-1. */
-    static ThreeHosts start(Path directory) throws Exception {
-        LocalCluster nodes = new LocalCluster(directory);
+    static ThreeHosts start() throws Exception {
+        LocalCluster nodes = new LocalCluster(Files.createTempDirectory("stardust-three-"));
+        int ports = LocalCluster.freePortBase(3);
+        for (int n = 0; n < 3; n++) {
+            nodes.add("node-" + (n + 1), "127.0.0.1", ports + 10 * n, PortableNodes::emulating);
+        }
+        ThreeHosts hosts = new ThreeHosts(nodes, new Operator(nodes, nodes.member("node-1")));
         try {
-            int ports = LocalCluster.freePortBase(3);
-            for (int n = 0; n < 3; n++) {
-                nodes.add("node-" + (n + 1), "127.0.0.1", ports + 10 * n, PortableNodes::emulating);
-            }
             nodes.formWithTls(Operator.LIMIT_MS);
-            Operator user = new Operator(nodes, nodes.member("node-1"));
-            SmallKernel.buildBusybox(Cli.of(nodes, user.at()));
-            user.out("cluster set lease 7");
-            return new ThreeHosts(nodes, user);
+            return hosts;
         } catch (Exception | AssertionError e) {
-            nodes.close();
+            hosts.close();
             throw e;
         }
+    }
+
+    String createToken(String nameAndOptions) throws Exception {
+        return user.type("token create " + nameAndOptions + " -o json")
+                .json()
+                .path("token")
+                .asText();
     }
 
     Member hostOf(String vm) {
@@ -56,17 +60,9 @@ record ThreeHosts(LocalCluster nodes, Operator user) implements AutoCloseable {
         user.await("/cluster", "alive", "3");
     }
 
-    void removeVms() throws Exception {
-        for (String deployment : user.out("deployment ls -q").lines().toList()) {
-            user.out("deployment rm --force " + deployment);
-        }
-        for (String vm : user.out("ps -q").lines().toList()) {
-            user.out("rm --force " + vm);
-        }
-    }
-
     @Override
     public void close() {
         nodes.close();
+        LocalCluster.deleteTree(nodes.folder());
     }
 }

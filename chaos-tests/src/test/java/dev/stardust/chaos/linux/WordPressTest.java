@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
@@ -34,7 +35,6 @@ import org.junit.jupiter.api.Timeout;
 @Tag("linux-portable")
 @Timeout(3600)
 class WordPressTest {
-    private static final int LIMIT_MS = 900_000;
     private static final String UPLOADS = "/usr/share/wordpress/wp-content/uploads";
     private static final String SERVER = "blog-uploads-nfs";
 
@@ -166,9 +166,9 @@ class WordPressTest {
 
         long beganNs = System.nanoTime();
         LocalCluster.killHost(hosts.member("node-3"));
-        LocalCluster.await(
+        eventually(
+                Duration.ofMinutes(15),
                 "a write succeeds",
-                LIMIT_MS,
                 () -> assertDoesNotThrow(() ->
                                         cli.runLong("exec", "blog-web-2", "sh", "-c", "echo x >" + UPLOADS + "/probe"))
                                 .code()
@@ -180,7 +180,7 @@ class WordPressTest {
         assertEquals("locked", tryLock(), "the lock has survived");
         String runs = "cat " + UPLOADS + "/runs | wc -l";
         String before = user.shell("blog-web-2", runs);
-        LocalCluster.await("the job runs on another host", LIMIT_MS, () -> !assertDoesNotThrow(
+        eventually(Duration.ofMinutes(15), "the job runs on another host", () -> !assertDoesNotThrow(
                         () -> user.shell("blog-web-2", runs))
                 .equals(before));
     }
@@ -192,7 +192,7 @@ class WordPressTest {
 
     private void awaitUploads(String event) {
         int before = acknowledged.size();
-        LocalCluster.await("uploads succeed after " + event, LIMIT_MS, () -> acknowledged.size() >= before + 2);
+        eventually(Duration.ofMinutes(15), "uploads succeed after " + event, () -> acknowledged.size() >= before + 2);
         System.out.println(LocalTime.now(ZoneOffset.UTC) + ": " + acknowledged.size() + " uploads after " + event);
     }
 

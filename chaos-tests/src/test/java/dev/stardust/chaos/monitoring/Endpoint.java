@@ -1,14 +1,14 @@
 package dev.stardust.chaos.monitoring;
 
-import dev.stardust.chaos.Operator;
-import dev.stardust.ops.local.Polling;
+import static dev.stardust.testing.Eventually.eventually;
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
 import java.net.http.HttpResponse;
 import java.time.Duration;
-import java.util.concurrent.locks.LockSupport;
-import java.util.function.DoublePredicate;
 
 /**
  * An HTTP server on this machine: a node or Prometheus.
@@ -18,9 +18,6 @@ import java.util.function.DoublePredicate;
 record Endpoint(int port, String token) {
     private static final HttpClient HTTP =
             HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
-
-    /** Ten scrapes a second would use more CPU time than the rest of a test. */
-    private static final Duration RETRY_DELAY = Duration.ofMillis(500);
 
     HttpResponse<String> send(String method, String path) {
         HttpRequest.Builder request = HttpRequest.newBuilder(URI.create("http://127.0.0.1:" + port + path))
@@ -57,21 +54,13 @@ record Endpoint(int port, String token) {
     }
 
     void await(String series, double expected) {
-        await(series, value -> Double.compare(value, expected) == 0);
+        eventually(() -> assertEquals(expected, value(series), series));
     }
 
     void awaitAbove(String series, double limit) {
-        await(series, value -> value > limit);
-    }
-
-    private void await(String series, DoublePredicate expected) {
-        Polling.await(series + " has the expected value", Operator.LIMIT_MS, () -> {
+        eventually(() -> {
             double value = value(series);
-            if (!expected.test(value)) {
-                LockSupport.parkNanos(RETRY_DELAY.toNanos());
-                throw new IllegalStateException("it is " + value);
-            }
-            return true;
+            assertTrue(value > limit, () -> series + " is " + value);
         });
     }
 }

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.monitoring;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 
@@ -7,7 +8,6 @@ import dev.stardust.chaos.Operator;
 import dev.stardust.chaos.fault.TestCluster;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.ops.local.Polling;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.DirectoryStream;
@@ -76,8 +76,7 @@ class MonitoringFaultTest {
     }
 
     private static void awaitAny(List<Endpoint> nodes, String series) {
-        Polling.await(series + " is positive on a node", Operator.LIMIT_MS, () -> nodes.stream()
-                .anyMatch(node -> node.value(series) > 0));
+        eventually(series + " is positive on a node", () -> nodes.stream().anyMatch(node -> node.value(series) > 0));
     }
 
     private static void checkDamagedChunks(TestCluster cluster, Endpoint second) throws IOException {

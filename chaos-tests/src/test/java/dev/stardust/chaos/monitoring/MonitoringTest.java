@@ -1,5 +1,6 @@
 package dev.stardust.chaos.monitoring;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -13,7 +14,6 @@ import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.ops.local.Polling;
 import dev.stardust.vm.catalog.Json;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -152,9 +152,8 @@ class MonitoringTest {
                         "--memory=32MiB",
                         "--args=fill_mib=8 ws_mib=1 random_pct=100 rate_mibs=0")
                 .ok();
-        Polling.await(
+        eventually(
                 "the guest has filled its memory",
-                Operator.LIMIT_MS,
                 () -> GuestLog.read(operator.at().serialLog("watched")).last().isPresent());
         first.await("vms{state='running'}", 1);
         second.await("vms{state='running'}", 0);

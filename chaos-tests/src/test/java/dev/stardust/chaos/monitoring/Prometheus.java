@@ -1,13 +1,13 @@
 package dev.stardust.chaos.monitoring;
 
+import static dev.stardust.testing.Eventually.eventually;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.External;
-import dev.stardust.chaos.Operator;
 import dev.stardust.chaos.lab.LabCache;
 import dev.stardust.ops.build.DebianPackages;
 import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.local.Polling;
 import dev.stardust.vm.catalog.Json;
 import java.io.IOException;
 import java.net.URLEncoder;
@@ -61,11 +61,8 @@ final class Prometheus implements AutoCloseable {
     /** Waits until a query returns a number. The quantile of an empty histogram, NaN, does not count. */
     void awaitData(String query) {
         String path = "/api/v1/query?query=" + URLEncoder.encode(query, StandardCharsets.UTF_8);
-        Polling.await(
-                query + " returns data",
-                Operator.LIMIT_MS,
-                () -> Json.read(api.get(path), JsonNode.class).findValues("value").stream()
-                        .anyMatch(sample -> !sample.get(1).asText().equals("NaN")));
+        eventually(query + " returns data", () -> Json.read(api.get(path), JsonNode.class).findValues("value").stream()
+                .anyMatch(sample -> !sample.get(1).asText().equals("NaN")));
     }
 
     @Override

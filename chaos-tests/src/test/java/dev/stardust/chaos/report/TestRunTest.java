@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.External;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.PrintStream;
@@ -113,24 +114,6 @@ class TestRunTest {
     }
 
     @Test
-    void passOnRetryFailsTheRunUnlessTheEmulatorStalled() throws IOException {
-        String retried =
-                """
-                <testcase name="b" classname="dev.stardust.a.GoodTest">
-                  <flakyFailure message="timed out"><stackTrace>at b</stackTrace><system-out><![CDATA[%s]]></system-out></flakyFailure>
-                  <system-out>%s</system-out>
-                </testcase>
-                """;
-        String lockup = "[   52.1] watchdog: BUG: soft lockup - CPU#0 stuck for 23s!";
-        report("TEST-late.xml", retried.formatted("booting", lockup));
-        assertEquals(1, judge(false, "failed: a.GoodTest b passed only on retry: timed out", "2 passed, 1 failed"));
-        report("TEST-late.xml", retried.formatted(lockup, "booting"));
-        assertEquals(
-                0,
-                judge(false, "stall of the emulator: a.GoodTest b: an emulated CPU locked up", "3 passed, 0 failed"));
-    }
-
-    @Test
     void testThatTheHostCannotRunIsCountedApartWithItsReason() throws IOException {
         String aborted = "<testcase name=\"b\" classname=\"dev.stardust.a.GoodTest\"><skipped type=\"Aborted\">"
                 + "Assumption failed: %s\n at b</skipped></testcase>";
@@ -160,6 +143,19 @@ class TestRunTest {
                         false,
                         "    1:05  build\n   10:00  tests of modules\n",
                         "classes:\n   20:04  a.ZTest\n    0:07  a.ATest\n"));
+    }
+
+    @Test
+    void progressWeighsTheFinishedClassesByTheirUsualTimes() throws IOException {
+        Files.writeString(
+                Files.createDirectory(project.resolve("scripts")).resolve("test-times.txt"),
+                "30 a.GoodTest\n90 a.VmmTest\n");
+        Files.writeString(
+                project.resolve("m/target/surefire-reports/good.txt"),
+                "Tests run: 9, Failures: 1, Errors: 1, Skipped: 0, Time elapsed: 2 s <<< FAILURE! -- in dev.stardust.a.GoodTest\n");
+        assertEquals(
+                "stardust: 25% done after 2 min; 9 tests have run, 2 failed; about 7 min left\n",
+                External.run(60, List.of(Cli.home() + "/scripts/test-progress.sh", project.toString(), "130")));
     }
 
     @Test

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.s3;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -172,7 +173,7 @@ class BucketBackupTest {
         cluster.operator.type("cluster buckets detach " + url).refused(4, "schedule --off");
         cluster.out("cluster backups schedule --every 1d --keep-last 1 " + url);
         cluster.out("cluster backup --to " + url); // Waits for a scheduled backup in progress.
-        BucketCluster.await(
+        eventually(
                 "one scheduled backup is left",
                 () -> cluster.operator
                                 .get("/cluster/backups?url=" + URLEncoder.encode(url, StandardCharsets.UTF_8))
@@ -349,7 +350,7 @@ class BucketBackupTest {
     private static void assertOverlappingRestoresFail(BucketCluster cluster, String url) {
         ApiClient api = cluster.nodes.client(cluster.operator.at());
         List<String> jobs = new ArrayList<>();
-        BucketCluster.await("the first restore has ended", () -> {
+        eventually("the first restore has ended", () -> {
             if (jobs.size() < 100) { // A node keeps a limited number of jobs.
                 JsonNode job = api.post(Buckets.RESTORE.path(), Map.of("url", url, "confirmed", true));
                 jobs.add("/jobs/" + job.path("job").asText());
@@ -434,7 +435,7 @@ class BucketBackupTest {
                 old.operator.with("deploy", file).ok();
                 proxy.inject(request -> request.matches("PUT .*/backups/.*") ? Fault.STALL : Fault.NONE);
                 old.nodes.client(old.operator.at()).post("/cluster/backups", Map.of("url", url));
-                BucketCluster.await("the packs are uploaded", () -> proxy.requests().stream()
+                eventually("the packs are uploaded", () -> proxy.requests().stream()
                         .anyMatch(request -> request.matches("PUT .*/backups/.*")));
                 LocalCluster.killNode(old.operator.at());
                 proxy.inject(Fault.DOWN);
@@ -456,7 +457,7 @@ class BucketBackupTest {
                 fresh.restart(fresh.nodes.member("new-1"));
                 fresh.restart(fresh.nodes.member("new-2"));
                 proxy.inject(Fault.NONE);
-                BucketCluster.await(
+                eventually(
                         "the download has finished",
                         () -> fresh.operator.get("/cluster/buckets").isEmpty());
                 assertEquals(
@@ -527,14 +528,14 @@ class BucketBackupTest {
                 LockSupport.parkNanos(3_000_000_000L);
                 return Fault.NONE;
             });
-            BucketCluster.await("the leader has recorded progress", () -> percent.getAsInt() > 0);
+            eventually("the leader has recorded progress", () -> percent.getAsInt() > 0);
             proxy.inject(Fault.STALL);
             String follower =
                     fresh.operator.get("/cluster").path("leader").asText().equals("new-1") ? "new-2" : "new-1";
             FutureTask<String> detach =
                     new FutureTask<>(() -> fresh.operator.at(follower).out("cluster buckets detach " + url));
             new Thread(detach).start();
-            BucketCluster.await("the follower has claimed the download", () -> percent.getAsInt() == 0);
+            eventually("the follower has claimed the download", () -> percent.getAsInt() == 0);
             proxy.inject(Fault.NONE);
             detach.get();
             assertEquals("", fresh.out("cluster buckets ls -q"));

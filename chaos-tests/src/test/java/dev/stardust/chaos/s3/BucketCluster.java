@@ -1,5 +1,6 @@
 package dev.stardust.chaos.s3;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.stardust.chaos.Operator;
@@ -20,7 +21,6 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
-import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 
 /** Real nodes that have the credentials of the shared S3 server. */
@@ -124,7 +124,7 @@ final class BucketCluster implements AutoCloseable {
     }
 
     void assertReads(String vm, String image, int mib) throws Exception {
-        await(vm + " has read its disk", () -> diskHash(vm).isPresent());
+        eventually(vm + " has read its disk", () -> diskHash(vm).isPresent());
         assertEquals(
                 HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(content(image, mib))),
                 diskHash(vm).orElseThrow());
@@ -139,7 +139,7 @@ final class BucketCluster implements AutoCloseable {
     }
 
     void awaitEvicted() {
-        await("all chunks are evicted", () -> tier("l2", "usedBytes") < 200_000);
+        eventually("all chunks are evicted", () -> tier("l2", "usedBytes") < 200_000);
     }
 
     /** Kills a node with SIGKILL, and starts it again. */
@@ -147,10 +147,6 @@ final class BucketCluster implements AutoCloseable {
         LocalCluster.killNode(member);
         nodes.start(member);
         nodes.awaitState(member, "member", Operator.LIMIT_MS);
-    }
-
-    static void await(String what, BooleanSupplier condition) {
-        LocalCluster.await(what, Operator.LIMIT_MS, condition);
     }
 
     /** Returns the files of the objects below a prefix. */

@@ -57,6 +57,17 @@ class SoakPartsTest {
         assertTrue(selected(parts, "tests").contains("dev.stardust.chaos.linux.SystemsTest"));
     }
 
+    /** Each part pays for the start of Maven and of its nodes. */
+    @Test
+    void taggedTestsFormFewPartsAndTheLastTakesTheRest() throws IOException {
+        List<String> names = SoakParts.of(Cli.home()).stream()
+                .map(SoakPart::name)
+                .filter(name -> name.startsWith("tests-"))
+                .toList();
+        assertTrue(names.size() <= 16, names::toString);
+        assertEquals("tests-other", names.get(names.size() - 1));
+    }
+
     @Test
     void newTaggedClassesAreIncludedWhereverTheyAre(@TempDir Path home) throws IOException {
         Path sources = Files.createDirectories(home.resolve("m/src/test/java/dev/stardust/novel"));

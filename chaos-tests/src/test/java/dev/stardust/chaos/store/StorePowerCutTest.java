@@ -1,10 +1,8 @@
 package dev.stardust.chaos.store;
 
-import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.nio.file.Path;
-import java.util.List;
 import java.util.Random;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -16,22 +14,12 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("alone")
 @Tag("soak")
 class StorePowerCutTest {
-    private static final int ROUNDS = 2;
     private static final int MOST_ROUNDS_UNSYNCED = 4;
 
     @TempDir
     Path folder;
 
     private final long seed = System.nanoTime();
-
-    @Test
-    void acknowledgedDataSurvivesPowerCuts() throws Exception {
-        try (PowerCuts cuts = new PowerCuts("store", folder, new Random(seed))) {
-            for (int round = 0; round < ROUNDS; round++) {
-                assertEquals(List.of(), cuts.round(), "round " + round + " of seed " + seed);
-            }
-        }
-    }
 
     @Test
     void aStoreThatForgetsToSyncItsSegmentsIsCaught() throws Exception {

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.store;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -20,7 +21,6 @@ import java.util.NavigableMap;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.function.BooleanSupplier;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -121,13 +121,13 @@ class ZonedClusterTest {
         List<Integer> workers = workersOf(host);
         for (int seconds : List.of(7, 30, 7, 12)) {
             operator.out("cluster set lease " + seconds);
-            await("the host has a lease of " + seconds + " s", () -> {
+            eventually("the host has a lease of " + seconds + " s", () -> {
                 double remaining = host.metric("lease_remaining_seconds");
                 return remaining <= seconds && remaining > 0.7 * seconds;
             });
         }
         long beat = lastHeartbeat("web");
-        await("the guest continues", () -> lastHeartbeat("web") > beat);
+        eventually("the guest continues", () -> lastHeartbeat("web") > beat);
         assertEquals(workers, workersOf(host));
         assertEquals("1", operator.of("web", "epoch"));
         assertEquals(0, total("lease_losses_total"));
@@ -174,7 +174,7 @@ class ZonedClusterTest {
         double restored = total("store_restored_chunks_total");
         Map<Integer, Set<String>> before = damageTwoChunks();
         operator.out("cluster set scrub-after 1");
-        await("the copies are restored", () -> total("store_restored_chunks_total") >= restored + 2);
+        eventually("the copies are restored", () -> total("store_restored_chunks_total") >= restored + 2);
         assertEquals(1, operator.metric("check_interval_seconds"));
         operator.out("cluster set scrub-after 604800");
         assertEquals(before, holdersOf("unread"));
@@ -219,7 +219,7 @@ class ZonedClusterTest {
         importImage("missed");
         nodes.start(away);
         nodes.awaitState(away, "member", Operator.LIMIT_MS);
-        await("node-4 has chunks of the image", () -> !StoredCopy.of(content("missed"), List.of(away))
+        eventually("node-4 has chunks of the image", () -> !StoredCopy.of(content("missed"), List.of(away))
                 .isEmpty());
     }
 
@@ -231,7 +231,7 @@ class ZonedClusterTest {
         nodes.electLeader(leader);
         operator.out("cluster set lease 7");
 
-        await("the leader has a short lease", () -> operator.at(leader).metric("lease_remaining_seconds") <= 7);
+        eventually("the leader has a short lease", () -> operator.at(leader).metric("lease_remaining_seconds") <= 7);
         LocalCluster.killHost(nodes.member(leader));
 
         operator.await("/cluster", "alive", "3");
@@ -279,7 +279,7 @@ class ZonedClusterTest {
     }
 
     private static void assertReads(String vm, String image) throws Exception {
-        await(vm + " has read its disk", () -> logOf(vm).diskSha256().isPresent());
+        eventually(vm + " has read its disk", () -> logOf(vm).diskSha256().isPresent());
         assertEquals(
                 HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(content(image))),
                 logOf(vm).diskSha256().orElseThrow());
@@ -327,7 +327,7 @@ class ZonedClusterTest {
     }
 
     private static void awaitVoterInEachZone() {
-        await("each zone has one voter", () -> operator.get("/nodes").findParents("role").stream()
+        eventually("each zone has one voter", () -> operator.get("/nodes").findParents("role").stream()
                 .filter(host ->
                         Set.of("leader", "voter").contains(host.path("role").asText()))
                 .map(host -> ZONES.get(host.path("name").asText()))
@@ -338,7 +338,7 @@ class ZonedClusterTest {
 
     /** Asks every node, because each one decides from its own view whether it may remove its surplus. */
     private static void awaitCopies(int copies) {
-        await(copies + " copies are in place", () -> ZONES.keySet().stream()
+        eventually(copies + " copies are in place", () -> ZONES.keySet().stream()
                 .map(host -> operator.at(host).get("/cluster"))
                 .allMatch(status -> status.path("replication").asInt() == copies
                         && status.required("copying").isEmpty()));
@@ -352,9 +352,5 @@ class ZonedClusterTest {
         return ZONES.keySet().stream()
                 .mapToDouble(host -> operator.at(host).metric(metric))
                 .sum();
-    }
-
-    private static void await(String what, BooleanSupplier condition) {
-        LocalCluster.await(what, Operator.LIMIT_MS, condition);
     }
 }

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.tier;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -21,7 +22,6 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.FutureTask;
-import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -76,11 +76,9 @@ class TiersTest {
     }
 
     private void awaitAtLeast(String tier, String field, long least) {
-        await(tier + " has " + least + " " + field, () -> tier(tier).path(field).asLong() >= least);
-    }
-
-    private static void await(String what, BooleanSupplier condition) {
-        LocalCluster.await(what, Operator.LIMIT_MS, condition);
+        eventually(
+                tier + " has " + least + " " + field,
+                () -> tier(tier).path(field).asLong() >= least);
     }
 
     private void startTestGuest(String vm, String arguments) throws Exception {
@@ -93,7 +91,7 @@ class TiersTest {
 
     private void readWithTestGuest(String vm, String sha256) throws Exception {
         startTestGuest(vm, "rate_mibs=0");
-        await(vm + " has read its disk", () -> assertDoesNotThrow(() -> Files.readString(node.serialLog(vm)))
+        eventually(vm + " has read its disk", () -> assertDoesNotThrow(() -> Files.readString(node.serialLog(vm)))
                 .contains(sha256));
     }
 
@@ -135,8 +133,8 @@ class TiersTest {
         readWithTestGuest("a", importRandom("data", MIB));
         awaitAtLeast("l3", "usedBytes", MIB);
         // The usage of L2 would still count the copy that has just moved to L3.
-        await("the disk has left L2", () -> l2Bytes("a") < MIB);
-        await("the boot set is recorded and back in L2", () -> l2Bytes("a") == MIB);
+        eventually("the disk has left L2", () -> l2Bytes("a") < MIB);
+        eventually("the boot set is recorded and back in L2", () -> l2Bytes("a") == MIB);
         importRandom("other", 2 * MIB);
         awaitAtLeast("l3", "usedBytes", 2 * MIB);
         assertEquals(MIB, l2Bytes("a"));
@@ -168,7 +166,7 @@ class TiersTest {
             assertTrue(operator.shell("vm", "sha256sum /dev/vdb").startsWith(sha256));
 
             for (FaultProxy.Fault fault : List.of(FaultProxy.Fault.DOWN, FaultProxy.Fault.CORRUPT)) {
-                await(
+                eventually(
                         "the disk is evicted",
                         () -> operator.get("/vms/vm/storage")
                                         .path("remoteBytes")
@@ -177,7 +175,7 @@ class TiersTest {
                 proxy.inject(fault);
                 FutureTask<String> read = new FutureTask<>(() -> operator.shell("vm", "sha256sum /dev/vdb"));
                 new Thread(read).start();
-                await(
+                eventually(
                         "the status reports the fault",
                         () -> !tier("l4").path("problem").asText().isEmpty());
                 assertFalse(read.isDone());
@@ -199,12 +197,12 @@ class TiersTest {
             operator.out("cluster set dedup-after 1");
             importRandom("data", 8 * MIB);
             startTestGuest("writer", "rate_mibs=0 disk_kibs=4096 disk_ws_mib=6");
-            await("the guest has written", () -> writableBytes("writer") > 3 * MIB);
+            eventually("the guest has written", () -> writableBytes("writer") > 3 * MIB);
             operator.out("stop writer");
 
             Path ballast = Files.write(
                     device.resolve("ballast"), new byte[(int) device.toFile().getUsableSpace() - MIB]);
-            await(
+            eventually(
                     "the host is full",
                     () -> operator.get("/cluster").path("full").size() == 1);
             operator.out("cluster set dedup on");
@@ -212,7 +210,7 @@ class TiersTest {
             assertTrue(device.toFile().getUsableSpace() > MIB - MIB / 16, "the reserve stays free");
 
             Files.delete(ballast);
-            await("the writes are deduplicated", () -> writableBytes("writer") < MIB);
+            eventually("the writes are deduplicated", () -> writableBytes("writer") < MIB);
         } finally {
             External.run(60, List.of("umount", "--lazy", device.toString()));
         }

@@ -1,5 +1,6 @@
 package dev.stardust.chunk.arrival;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -99,9 +100,7 @@ class MemoryArrivalTest {
     }
 
     private void awaitHere(int piece) throws Exception {
-        while (!isHere(piece)) {
-            Thread.sleep(2);
-        }
+        eventually(() -> assertTrue(isHere(piece)));
     }
 
     private void want(int... pieces) throws IOException {
@@ -132,9 +131,7 @@ class MemoryArrivalTest {
             awaitHere(160);
             assertFalse(isHere(2) || isHere(152) || Files.exists(whole));
             away.clear();
-            while (!arrival.isOver()) {
-                Thread.sleep(2);
-            }
+            eventually(() -> assertTrue(arrival.isOver()));
             assertTrue(late.contains(false));
         }
         assertArrayEquals(memory, Files.readAllBytes(whole));

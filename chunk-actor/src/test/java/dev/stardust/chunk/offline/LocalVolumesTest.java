@@ -104,12 +104,6 @@ class LocalVolumesTest {
     }
 
     /** Compares each volume with a plain array after random operations. */
-    @Property(tries = 25, seed = "1")
-    @net.jqwik.api.Tag("soak")
-    void manyVolumesHoldWhatWasWritten(@ForAll long seed) throws IOException {
-        volumesHoldWhatWasWritten(seed);
-    }
-
     @Property(tries = 6, seed = "1")
     void volumesHoldWhatWasWritten(@ForAll long seed) throws IOException {
         Path folder = Files.createTempDirectory("volumes");

@@ -1,6 +1,8 @@
 package dev.stardust.chunk.ring;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.StoredChunk;
@@ -34,9 +36,7 @@ class ChunkOutboxTest {
             IncomingChunks second = inbox.expect("a", 2, List.of(chunk.id()));
             outbox.send("b", 1, List.of(chunk)).get();
             assertEquals(1, first.all().get().size());
-            while (inbox.streams() > 0) {
-                Thread.sleep(5);
-            }
+            eventually(() -> assertTrue(inbox.streams() <= 0));
             outbox.send("b", 2, List.of(chunk)).get();
             assertEquals(1, second.all().get().size());
         }

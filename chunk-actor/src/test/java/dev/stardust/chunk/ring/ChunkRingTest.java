@@ -1,5 +1,6 @@
 package dev.stardust.chunk.ring;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -257,10 +258,7 @@ class ChunkRingTest {
         importInto(a, Map.of(id, raw));
         setRing(new RingSnapshot(2, 2, RING.members()));
         assertArrayEquals(raw, c.node.tier().fetch(id));
-        long deadlineNs = System.nanoTime() + TimeUnit.SECONDS.toNanos(30);
-        while (!b.store.has(id) && System.nanoTime() < deadlineNs) {
-            Thread.sleep(20);
-        }
+        eventually(() -> assertTrue(b.store.has(id)));
         assertEquals(List.of("host-a", "host-b", "host-c"), holders(id));
     }
 
@@ -311,9 +309,7 @@ class ChunkRingTest {
         }
 
         CompletableFuture<ChunkClient.Got> read = c.node.client().get("host-a", 1, List.of(id), false);
-        while (!read.isDone() && outbox.pendingReplies("host-c") == 0) {
-            Thread.sleep(5);
-        }
+        eventually(() -> assertTrue(read.isDone() || outbox.pendingReplies("host-c") != 0));
         linkIsFree.complete(null);
 
         assertEquals(id, read.join().chunks().get(0).id());

@@ -1,5 +1,6 @@
 package dev.stardust.chunk.s3;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -75,9 +76,7 @@ class SdkBucketTest {
             return null;
         });
         new Thread(upload).start();
-        while (budget.reserve(0) == 0 && !upload.isDone()) {
-            Thread.sleep(5);
-        }
+        eventually(() -> assertTrue(budget.reserve(0) != 0 || upload.isDone()));
         assertTrue(upload.cancel(true), "the upload did not wait");
     }
 

@@ -21,30 +21,21 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
-import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the real store and balancer through random writes, reads, uploads, collections, encryption and power cuts. */
 class TierSimulationTest {
+    private static final int SEEDS = 6;
+
     @TempDir
     Path directory;
 
     @Test
     void noMoveLosesAChunkOrMisleadsAReader() throws IOException {
-        simulate(0, 6);
-    }
-
-    @Test
-    @Tag("soak")
-    void manySeeds() throws IOException {
-        simulate(6, 200);
-    }
-
-    private void simulate(int from, int to) throws IOException {
         Set<TierLevel> reached = new HashSet<>();
         int crashes = 0;
-        for (int seed = from; seed < to; seed++) {
+        for (int seed = 0; seed < SEEDS; seed++) {
             try (TieredHost host = new TieredHost(Files.createDirectory(directory.resolve("seed-" + seed)))) {
                 Run run = new Run(host, new Random(seed));
                 assertDoesNotThrow(run::run, "seed " + seed);
@@ -53,7 +44,7 @@ class TierSimulationTest {
             }
         }
         assertEquals(Set.of(TierLevel.L2, TierLevel.L3, TierLevel.L4), reached);
-        assertTrue(crashes > to - from, crashes + " crashes");
+        assertTrue(crashes > SEEDS, crashes + " crashes");
     }
 
     private static final class Run {

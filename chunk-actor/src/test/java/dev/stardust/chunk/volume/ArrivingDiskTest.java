@@ -1,5 +1,6 @@
 package dev.stardust.chunk.volume;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -165,9 +166,7 @@ class ArrivingDiskTest {
     @Test
     void fetchesTheRemainingChunksInTheBackground() throws Exception {
         try (ManifestVolume disk = disk(0)) {
-            while (brought.get() < imported.manifest().count()) {
-                TimeUnit.MILLISECONDS.sleep(1);
-            }
+            eventually(() -> assertTrue(brought.get() >= imported.manifest().count()));
             assertArrayEquals(image, await(disk, 0, image.length));
         }
     }

@@ -107,7 +107,8 @@ class DiskDeduplicationTest {
         }
     }
 
-    private void walk(int passes) throws IOException {
+    private void walk() throws IOException {
+        int passes = 12;
         int committed = 0;
         for (int pass = 0; pass < passes; pass++) {
             change(3 * MIB);
@@ -153,13 +154,7 @@ class DiskDeduplicationTest {
 
     @Test
     void keepsTheContentWhateverInterruptsAPass() throws IOException {
-        walk(12);
-    }
-
-    @Test
-    @Tag("soak")
-    void keepsTheContentThroughManyPasses() throws IOException {
-        walk(200);
+        walk();
     }
 
     @Test

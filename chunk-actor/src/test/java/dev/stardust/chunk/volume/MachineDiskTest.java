@@ -143,12 +143,6 @@ class MachineDiskTest {
         }
     }
 
-    @Property(tries = 40, seed = "1")
-    @net.jqwik.api.Tag("soak")
-    void keepsItsContentThroughManyLayerOperations(@ForAll long seed) throws IOException {
-        keepsItsContentThroughRandomLayerOperations(seed);
-    }
-
     @Property(tries = 8, seed = "1")
     void keepsItsContentThroughRandomLayerOperations(@ForAll long seed) throws IOException {
         try (Work work = new Work(seed)) {

@@ -1,5 +1,6 @@
 package dev.stardust.chunk.volume;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -144,9 +145,7 @@ class ReadAheadTest {
 
         Thread clearing = new Thread(cache::clear);
         clearing.start();
-        while (clearing.isAlive() && clearing.getState() != Thread.State.WAITING) {
-            Thread.sleep(1);
-        }
+        eventually(() -> assertTrue(!clearing.isAlive() || clearing.getState() == Thread.State.WAITING));
         boolean waited = clearing.isAlive();
         release.complete(null);
         clearing.join();

@@ -1,5 +1,6 @@
 package dev.stardust.chunk.volume;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -34,7 +35,6 @@ import org.junit.jupiter.api.io.TempDir;
 class SharedVolumeTest {
     private static final int SIZE = 24 << 20;
     private static final long LIMIT = 1 << 30;
-    private static final long DEADLINE_NS = 60_000_000_000L;
 
     @TempDir
     Path dir;
@@ -98,12 +98,8 @@ class SharedVolumeTest {
         return IntStream.range(0, imported.manifest().count()).toArray();
     }
 
-    private void awaitFilled(long bytes) throws InterruptedException {
-        long start = System.nanoTime();
-        while (disks.filledBytes() < bytes && System.nanoTime() - start < DEADLINE_NS) {
-            Thread.sleep(1);
-        }
-        assertEquals(bytes, disks.filledBytes());
+    private void awaitFilled(long bytes) {
+        eventually(() -> assertEquals(bytes, disks.filledBytes()));
     }
 
     private long dataBytes() {
@@ -116,12 +112,8 @@ class SharedVolumeTest {
         disks.want(imported.root(), all());
         awaitFilled(dataBytes());
         try (SharedView view = view().orElseThrow()) {
-            long start = System.nanoTime();
-            for (int i = 0; i < imported.manifest().count(); i++) {
-                while (!view.has(i) && System.nanoTime() - start < DEADLINE_NS) {
-                    Thread.sleep(1);
-                }
-            }
+            eventually(() ->
+                    assertTrue(IntStream.range(0, imported.manifest().count()).allMatch(view::has)));
         }
     }
 
@@ -158,19 +150,11 @@ class SharedVolumeTest {
             disks.release("a");
             assertEquals(1, names().size());
             disks.release("b");
-            awaitGone();
+            eventually(() -> assertEquals(List.of(), names()));
             assertArrayEquals(image, Disks.readAll(volume));
         }
         assertEquals(Optional.empty(), view());
         awaitFilled(0);
-    }
-
-    private void awaitGone() throws Exception {
-        long start = System.nanoTime();
-        while (!names().isEmpty() && System.nanoTime() - start < DEADLINE_NS) {
-            Thread.sleep(1);
-        }
-        assertEquals(List.of(), names());
     }
 
     @Test

@@ -1,5 +1,6 @@
 package dev.stardust.cluster.membership;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -16,7 +17,6 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.BlockingQueue;
-import java.util.concurrent.Callable;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import org.apache.pekko.actor.ActorSystem;
@@ -44,7 +44,7 @@ class ClusterNodeTest {
         int portB = freePort();
         TalkingNode.enter(registry, "a", portA);
         a = TalkingNode.start(registry, "a", portA, answers::add);
-        until("a is up", () -> TalkingNode.up(a) == 1);
+        eventually("a is up", () -> TalkingNode.up(a) == 1);
         TalkingNode.enter(registry, "b", portB);
         b = new ProcessBuilder(
                         Path.of(System.getProperty("java.home"), "bin", "java").toString(),
@@ -64,7 +64,7 @@ class ClusterNodeTest {
         Thread reader = new Thread(this::readB, "states-of-b");
         reader.setDaemon(true);
         reader.start();
-        until("both are up", () -> TalkingNode.up(a) == 2 && stateOfB.equals("starts=1 up=2"));
+        eventually("both are up", () -> TalkingNode.up(a) == 2 && stateOfB.equals("starts=1 up=2"));
     }
 
     private void readB() {
@@ -87,14 +87,6 @@ class ClusterNodeTest {
         }
     }
 
-    private static void until(String what, Callable<Boolean> condition) throws Exception {
-        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(DEADLINE_S);
-        while (!condition.call()) {
-            assertTrue(System.nanoTime() - end < 0, "not within " + DEADLINE_S + " s: " + what);
-            Thread.sleep(50);
-        }
-    }
-
     private void signalB(String name) throws Exception {
         assertEquals(
                 0,
@@ -110,7 +102,7 @@ class ClusterNodeTest {
                 .toCompletableFuture()
                 .get(DEADLINE_S, TimeUnit.SECONDS));
         answers.clear();
-        until("an answer of b", () -> {
+        eventually("an answer of b", () -> {
             assertTrue(directory.tell(system, "b", "/user/talker", new TalkingNode.Ask("hello", me)));
             return "b heard hello".equals(answers.poll(500, TimeUnit.MILLISECONDS));
         });
@@ -128,9 +120,9 @@ class ClusterNodeTest {
 
     private void aMemberThatWasOnlySlowStaysTheSame() throws Exception {
         signalB("STOP");
-        until("a finds b unreachable", () -> members().stream().anyMatch(this::unreachable));
+        eventually("a finds b unreachable", () -> members().stream().anyMatch(this::unreachable));
         signalB("CONT");
-        until("b is reachable again", () -> members().stream().noneMatch(this::unreachable));
+        eventually("b is reachable again", () -> members().stream().noneMatch(this::unreachable));
         converseWithB();
         assertEquals("starts=1 up=2", stateOfB);
     }
@@ -144,17 +136,17 @@ class ClusterNodeTest {
                 .findFirst()
                 .orElseThrow();
         signalB("STOP");
-        until("a finds b unreachable", () -> unreachable(lost));
+        eventually("a finds b unreachable", () -> unreachable(lost));
         Thread.sleep(2_500); // Five polls of the downing actor, none of which may down a member.
         assertTrue(unreachable(lost) && members().contains(lost), "its lease lives");
 
         TalkingNode.commit(registry, new Op.LeaseEnd(LeaseKeeper.leaseOf("b"), "not renewed"));
-        until("b is removed", () -> !members().contains(lost));
+        eventually("b is removed", () -> !members().contains(lost));
         assertEquals(1, a.starts());
         TalkingNode.enter(registry, "b", lost.address().getPort().get());
         signalB("CONT");
-        until("b has another actor system in its process", () -> stateOfB.equals("starts=2 up=2"));
-        until("a knows it", () -> TalkingNode.up(a) == 2);
+        eventually("b has another actor system in its process", () -> stateOfB.equals("starts=2 up=2"));
+        eventually("a knows it", () -> TalkingNode.up(a) == 2);
         assertTrue(b.isAlive());
         converseWithB();
     }

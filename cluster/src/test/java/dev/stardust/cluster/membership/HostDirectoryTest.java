@@ -46,7 +46,7 @@ class HostDirectoryTest {
 
     @Test
     void seedNodesAreOrderedOldestFirst() {
-        assertEquals(List.of(1), seeds("first", 1));
+        assertEquals(List.of(), seeds("first", 1), "a host without a lease founds no cluster");
         TalkingNode.enter(registry, "b", 2);
         TalkingNode.enter(registry, "c", 3);
         assertEquals(List.of(2, 3, 1), seeds("a", 1));

@@ -1,6 +1,8 @@
 package dev.stardust.cluster.membership;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.cluster.registry.FakeRegistry;
 import dev.stardust.cluster.registry.LeaseKeeper;
@@ -26,9 +28,7 @@ class SeedChangeTest {
         try (ClusterNode<Void> a = TalkingNode.start(registry, "a", ports[1], answer -> {})) {
             assertEquals(0, TalkingNode.up(a));
             TalkingNode.commit(registry, new Op.LeaseEnd(LeaseKeeper.leaseOf("older"), "not renewed"));
-            while (TalkingNode.up(a) == 0) {
-                Thread.sleep(50);
-            }
+            eventually(() -> assertTrue(TalkingNode.up(a) != 0));
             assertEquals(1, a.starts());
         }
     }

@@ -1,5 +1,7 @@
 package dev.stardust.cluster.registry;
 
+import static dev.stardust.testing.Eventually.await;
+
 import java.io.BufferedReader;
 import java.io.BufferedWriter;
 import java.io.IOException;
@@ -66,7 +68,7 @@ final class ChildPeer implements AutoCloseable {
     void started() throws Exception {
         CompletableFuture<String> future = waiting.get("started");
         if (future != null) {
-            Eventually.get(future);
+            await(future);
         }
     }
 

@@ -1,5 +1,6 @@
 package dev.stardust.cluster.registry;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 
 import dev.stardust.cluster.security.KeyWrapper;
@@ -50,13 +51,7 @@ class ClusterKeyRaceTest {
 
     private static String wrap(KeyWrapper store) throws Exception {
         List<String> result = new ArrayList<>();
-        Eventually.until("the key is available", () -> {
-            try {
-                return result.add(store.wrap(KEY, "vm"));
-            } catch (KeyWrapper.UnavailableException e) {
-                return false;
-            }
-        });
+        eventually(() -> result.add(store.wrap(KEY, "vm")));
         return result.get(0);
     }
 }

@@ -1,7 +1,7 @@
 package dev.stardust.cluster.registry;
 
-import static dev.stardust.cluster.registry.Eventually.get;
-import static dev.stardust.cluster.registry.Eventually.until;
+import static dev.stardust.testing.Eventually.await;
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -49,10 +49,11 @@ class LeaseTest {
         });
         LeaseKeeper keeper = LeaseKeeper.start(registry, "deaf", "boot-1", 100, System::nanoTime, new Holder());
         try (keeper) {
-            until("it wants to renew again", () -> asked.getCount() == 0);
+            eventually("it wants to renew again", () -> asked.getCount() == 0);
             assertEquals(List.of(), registry.now().leaseViews());
             hears.complete(null);
-            until("it has its lease", () -> registry.now().get("alive/deaf").isPresent());
+            eventually(
+                    "it has its lease", () -> registry.now().get("alive/deaf").isPresent());
         }
     }
 
@@ -82,12 +83,12 @@ class LeaseTest {
             open.add(LeaseKeeper.start(stays, "living", "boot-1", TTL_MS, System::nanoTime, living));
             LeaseKeeper left = LeaseKeeper.start(stays, "leaving", "boot-1", TTL_MS, System::nanoTime, leaving);
             LeaseKeeper killed = LeaseKeeper.start(stays, "dying", "boot-1", TTL_MS, System::nanoTime, dying);
-            until("all are granted", () -> stays.now().under("alive/").size() == 3);
-            until("confirmed", () -> living.until.get() != 0 && leaving.until.get() != 0);
-            assertTrue(get(left.release("leaves")).applied());
+            eventually("all are granted", () -> stays.now().under("alive/").size() == 3);
+            eventually("confirmed", () -> living.until.get() != 0 && leaving.until.get() != 0);
+            assertTrue(await(left.release("leaves")).applied());
             killed.close();
             peers.stop(leader);
-            until("two leases ended", () -> ended.size() >= 2);
+            eventually("two leases ended", () -> ended.size() >= 2);
             assertEquals(
                     new WatchEvent.LeaseEnded(
                             "host-leaving", "leaves", ended.get(0).revision()),
@@ -97,13 +98,13 @@ class LeaseTest {
                     ended.get(1).reason().contains("not renewed"), ended.get(1).reason());
             assertEquals(
                     List.of("alive/living"),
-                    get(stays.current()).under("alive/").stream()
+                    await(stays.current()).under("alive/").stream()
                             .map(Entry::key)
                             .toList());
             assertEquals(0, living.losses.get());
 
-            get(stays.commit(new Txn("forced", List.of(), List.of(new Op.LeaseEnd("host-living", "by hand")))));
-            until(
+            await(stays.commit(new Txn("forced", List.of(), List.of(new Op.LeaseEnd("host-living", "by hand")))));
+            eventually(
                     "it noticed and has a new one",
                     () -> living.losses.get() == 1
                             && stays.now().get("alive/living").isPresent());
@@ -123,12 +124,12 @@ class LeaseTest {
                 List.of(state.unchanged("length")));
         LeaseKeeper keeper = LeaseKeeper.start(registry, "h", "boot-1", length, System::nanoTime, holder);
         try (keeper) {
-            until("it has its lease", () -> holder.until.get() != 0);
+            eventually("it has its lease", () -> holder.until.get() != 0);
             for (long ttlMs : List.of(600L, 100L)) {
                 synchronized (registry) {
                     registry.beforeNextCommit(() -> registry.commit(TestPeers.put("length", Long.toString(ttlMs))));
                 }
-                until(
+                eventually(
                         "the lease has its new length",
                         () -> registry.now().leaseViews().get(0).ttlMs() == ttlMs);
             }

@@ -1,7 +1,7 @@
 package dev.stardust.cluster.registry;
 
-import static dev.stardust.cluster.registry.Eventually.get;
-import static dev.stardust.cluster.registry.Eventually.until;
+import static dev.stardust.testing.Eventually.await;
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
@@ -22,8 +22,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
 import org.apache.ratis.client.RaftClient;
@@ -75,17 +73,17 @@ class RaftRegistryTest {
                 "request-1",
                 List.of(new Compare.Absent("a/k")),
                 List.of(new Op.LeaseRenew("l", 1000), new Op.Put("a/k", "1", "l"), new Op.Put("b", "2")));
-        TxnResult result = get(one.commit(create));
+        TxnResult result = await(one.commit(create));
         assertEquals(new TxnResult(true, 1, result.term()), result);
-        assertEquals(result, get(one.commit(create)), "a retry answers the same");
-        assertEquals(List.of("1"), values(get(one.current()).under("a/")));
+        assertEquals(result, await(one.commit(create)), "a retry answers the same");
+        assertEquals(List.of("1"), values(await(one.current()).under("a/")));
         assertEquals(
                 List.of(new Registry.LeaseView("l", 1000, 1)),
-                get(one.current()).leaseViews());
+                await(one.current()).leaseViews());
         assertEquals(1, one.now().get("b").orElseThrow().modRevision());
         assertEquals("n1", one.leader().orElseThrow());
-        get(one.commit(new Txn("request-2", List.of(), List.of(new Op.LeaseEnd("l", "gone")))));
-        until("three events", () -> seen.size() == 3);
+        await(one.commit(new Txn("request-2", List.of(), List.of(new Op.LeaseEnd("l", "gone")))));
+        eventually("three events", () -> seen.size() == 3);
         assertEquals(
                 List.of(
                         new WatchEvent.Written(new Entry("a/k", "1", 1, 1, "l"), 1),
@@ -93,13 +91,13 @@ class RaftRegistryTest {
                         new WatchEvent.LeaseEnded("l", "gone", 2)),
                 seen);
         watch.close();
-        get(one.commit(TestPeers.put("a/later", "")));
+        await(one.commit(TestPeers.put("a/later", "")));
         assertEquals(3, seen.size());
 
         peers.stop("n1");
         RaftRegistry again = peers.start(peers.first("n1").existing());
-        assertEquals(List.of("", "2"), values(get(again.current()).under("")));
-        assertEquals(result, get(again.commit(create)), "a retry after a restart answers the same");
+        assertEquals(List.of("", "2"), values(await(again.current()).under("")));
+        assertEquals(result, await(again.commit(create)), "a retry after a restart answers the same");
     }
 
     @Test
@@ -107,13 +105,13 @@ class RaftRegistryTest {
         RaftRegistry one = peers.cluster(3).get(0);
         RaftSettings third = peers.joining("n3").existing();
         peers.stop("n3");
-        get(one.commit(TestPeers.put("missed by n3", ""))); // Now n3 cannot be elected.
+        await(one.commit(TestPeers.put("missed by n3", ""))); // Now n3 cannot be elected.
         peers.stop("n2");
-        until("n1 knows no leader", () -> one.leader().isEmpty());
+        eventually("n1 knows no leader", () -> one.leader().isEmpty());
 
         Socket silent;
         try (ServerSocket port = new ServerSocket(third.port(), 1, InetAddress.getLoopbackAddress())) {
-            port.setSoTimeout((int) TimeUnit.SECONDS.toMillis(Eventually.DEADLINE_S));
+            port.setSoTimeout(60_000);
             silent = port.accept();
         }
         try (silent) {
@@ -129,17 +127,17 @@ class RaftRegistryTest {
         run("mount", "-t", "tmpfs", "-o", "size=8m", "tmpfs", small.toString());
         try (TestPeers full = new TestPeers(small, 1_000, 20_000)) {
             RaftRegistry one = full.start(full.first("n1"));
-            get(one.commit(TestPeers.put("before", "x")));
+            await(one.commit(TestPeers.put("before", "x")));
             Path ballast = small.resolve("ballast");
             assertThrows(IOException.class, () -> Files.write(ballast, new byte[8 << 20]));
             String large = "y".repeat(40_000);
             CompletionStage<TxnResult> waiting = one.commit(
                     new Txn("large", List.of(), List.of(new Op.Put("large/1", large), new Op.Put("large/2", large))));
-            until("the log is lost", () -> logFailed(one));
-            assertEquals(List.of("x"), values(get(one.current()).under("before")));
+            eventually("the log is lost", () -> logFailed(one));
+            assertEquals(List.of("x"), values(await(one.current()).under("before")));
             Files.delete(ballast);
-            assertTrue(get(waiting).applied());
-            assertEquals(List.of("x", large, large), values(get(one.current()).under("")));
+            assertTrue(await(waiting).applied());
+            assertEquals(List.of("x", large, large), values(await(one.current()).under("")));
         } finally {
             run("umount", "-l", small.toString());
         }
@@ -153,14 +151,15 @@ class RaftRegistryTest {
         run("mount", "-t", "tmpfs", "-o", "size=8m", "tmpfs", small.toString());
         try {
             RaftRegistry two = peers.cluster(2).get(1);
-            get(two.commit(TestPeers.put("before", "x")));
+            await(two.commit(TestPeers.put("before", "x")));
             long term = peers.running.get(peers.leader()).leaderTerm().orElseThrow();
             Path vote = small.resolve(peers.group + "/current/raft-meta");
-            until("its vote is kept", () -> Path.of(vote + ".kept").toFile().length() > 0);
+            eventually(
+                    "its vote is kept", () -> Path.of(vote + ".kept").toFile().length() > 0);
             Path ballast = small.resolve("ballast");
             assertThrows(IOException.class, () -> Files.write(ballast, new byte[8 << 20]));
             peers.stop("n1");
-            until(
+            eventually(
                     "an election is needed",
                     () -> peers.running.get("n2").leaderTerm().isEmpty());
             peers.start(peers.first("n1").existing());
@@ -171,8 +170,8 @@ class RaftRegistryTest {
             Files.createFile(vote);
 
             two = peers.start(peers.joining("n2").existing());
-            assertTrue(get(two.commit(TestPeers.put("after", "y"))).term() > term + 1);
-            assertEquals(List.of("y", "x"), values(get(two.current()).under("")));
+            assertTrue(await(two.commit(TestPeers.put("after", "y"))).term() > term + 1);
+            assertEquals(List.of("y", "x"), values(await(two.current()).under("")));
         } finally {
             peers.close();
             run("umount", "-l", small.toString());
@@ -188,13 +187,13 @@ class RaftRegistryTest {
                 .filter(peer -> !peer.equals(stalled))
                 .findAny()
                 .orElseThrow();
-        get(other.commit(TestPeers.put("before", "x")));
+        await(other.commit(TestPeers.put("before", "x")));
         StalledLog log = new StalledLog(stalled);
         try (log) {
-            assertTrue(get(other.commit(TestPeers.put("meanwhile", "y"))).applied());
-            until("it leads no more", () -> stalled.leaderTerm().isEmpty());
+            assertTrue(await(other.commit(TestPeers.put("meanwhile", "y"))).applied());
+            eventually("it leads no more", () -> stalled.leaderTerm().isEmpty());
         }
-        assertEquals(List.of("y"), values(get(stalled.current()).under("meanwhile")));
+        assertEquals(List.of("y"), values(await(stalled.current()).under("meanwhile")));
     }
 
     @Test
@@ -203,10 +202,10 @@ class RaftRegistryTest {
         RaftRegistry listener = peers.cluster(4).get(3);
         Object server = listener.host().server();
         peers.stop(peers.leader());
-        get(listener.commit(TestPeers.put("after", "one")));
-        until("it will not stand", listener.host()::areElectionsPaused);
+        await(listener.commit(TestPeers.put("after", "one")));
+        eventually("it will not stand", listener.host()::areElectionsPaused);
         peers.stop(peers.leader());
-        until(
+        eventually(
                 "its time to stand has come",
                 () -> listener.host().division().orElseThrow().getInfo().isCandidate());
 
@@ -215,7 +214,7 @@ class RaftRegistryTest {
                 peers.start((id.equals("n1") ? peers.first(id) : peers.joining(id)).existing());
             }
         }
-        assertTrue(get(listener.commit(TestPeers.put("after", "two"))).applied());
+        assertTrue(await(listener.commit(TestPeers.put("after", "two"))).applied());
         assertEquals(server, listener.host().server());
     }
 
@@ -225,12 +224,12 @@ class RaftRegistryTest {
         peers.cluster(2);
         String leading = peers.leader();
         RaftRegistry leader = peers.running.get(leading);
-        get(leader.current());
-        get(leader.heard());
+        await(leader.current());
+        await(leader.heard());
         peers.stop(leading.equals("n1") ? "n2" : "n1");
-        until("a heartbeat is overdue", () -> !leader.host().hasRecentContact());
+        eventually("a heartbeat is overdue", () -> !leader.host().hasRecentContact());
         CompletableFuture<?> heard = leader.heard().toCompletableFuture();
-        until("it has stepped down", () -> leader.leaderTerm().isEmpty());
+        eventually("it has stepped down", () -> leader.leaderTerm().isEmpty());
         assertFalse(heard.isDone());
     }
 
@@ -250,12 +249,12 @@ class RaftRegistryTest {
         RaftRegistry one = peers.start(peers.first("n1"));
         peers.leader();
         long term = one.leaderTerm().orElseThrow();
-        assertTrue(get(one.commit(inTerm(term))).applied());
+        assertTrue(await(one.commit(inTerm(term))).applied());
         peers.stop("n1");
         RaftRegistry again = peers.start(peers.first("n1").existing());
         peers.leader();
         assertTrue(again.leaderTerm().orElseThrow() > term);
-        assertFalse(get(again.commit(inTerm(term))).applied());
+        assertFalse(await(again.commit(inTerm(term))).applied());
     }
 
     private static Txn inTerm(long term) {
@@ -267,61 +266,62 @@ class RaftRegistryTest {
     void aClusterGrowsOneByOneAndLaterPeersListen() throws Exception {
         List<RaftRegistry> all = peers.cluster(1);
         RaftRegistry one = all.get(0);
-        get(one.commit(TestPeers.put("before", "x")));
+        await(one.commit(TestPeers.put("before", "x")));
         RaftRegistry two = peers.start(peers.joining("n2"));
         RaftRegistry three = peers.start(peers.joining("n3"));
         // Requested concurrently. Raft refuses to go from 1 to 3 voters in one change, so the changes must be
         // serialized.
         CompletionStage<RaftRegistry.Role> secondAdded = one.addPeer("n2", peers.address("n2"));
         CompletionStage<RaftRegistry.Role> thirdAdded = one.addPeer("n3", peers.address("n3"));
-        assertEquals(RaftRegistry.Role.VOTER, get(secondAdded));
-        assertEquals(RaftRegistry.Role.VOTER, get(thirdAdded));
-        assertEquals(RaftRegistry.Role.VOTER, get(one.addPeer("n3", peers.address("n3"))), "repeated");
+        assertEquals(RaftRegistry.Role.VOTER, await(secondAdded));
+        assertEquals(RaftRegistry.Role.VOTER, await(thirdAdded));
+        assertEquals(RaftRegistry.Role.VOTER, await(one.addPeer("n3", peers.address("n3"))), "repeated");
         assertEquals(List.of("n1", "n2", "n3"), one.voters());
 
         RaftRegistry four = peers.start(peers.joining("n4"));
-        assertEquals(RaftRegistry.Role.LISTENER, get(two.addPeer("n4", peers.address("n4"))), "asked of a follower");
-        assertTrue(get(four.commit(TestPeers.put("from-listener", "y"))).applied());
+        assertEquals(RaftRegistry.Role.LISTENER, await(two.addPeer("n4", peers.address("n4"))), "asked of a follower");
+        assertTrue(await(four.commit(TestPeers.put("from-listener", "y"))).applied());
         for (RaftRegistry each : List.of(one, two, three, four)) {
-            assertEquals(List.of("x", "y"), values(get(each.current()).under("")));
+            assertEquals(List.of("x", "y"), values(await(each.current()).under("")));
         }
         assertEquals(List.of("n1", "n2", "n3"), one.voters());
 
-        get(one.removePeer("n3"));
-        until("n3 votes no more", () -> one.voters().equals(List.of("n1", "n2")));
-        assertTrue(get(one.commit(TestPeers.put("after", "z"))).applied());
+        await(one.removePeer("n3"));
+        eventually("n3 votes no more", () -> one.voters().equals(List.of("n1", "n2")));
+        assertTrue(await(one.commit(TestPeers.put("after", "z"))).applied());
     }
 
     @Test
     void listenerReplacesDeadVoterWhichReturnsAsListener() throws Exception {
         RaftRegistry one = peers.cluster(4).get(0);
         peers.stop("n3");
-        assertFalse(get(one.replaceVoter("n3", List.of("n2"))));
-        assertTrue(get(one.replaceVoter("n3", List.of("n4"))));
+        assertFalse(await(one.replaceVoter("n3", List.of("n2"))));
+        assertTrue(await(one.replaceVoter("n3", List.of("n4"))));
         assertEquals(List.of("n1", "n2", "n4"), one.voters());
 
-        until("n4 knows that it votes", () -> peers.running.get("n4").voters().contains("n4"));
+        eventually(
+                "n4 knows that it votes", () -> peers.running.get("n4").voters().contains("n4"));
         peers.stop("n1");
-        until("n4 has restarted as a voter", () -> peers.running
+        eventually("n4 has restarted as a voter", () -> peers.running
                 .get("n4")
                 .host()
                 .division()
                 .filter(division -> division.getInfo().getLifeCycleState() == LifeCycle.State.RUNNING)
                 .isPresent());
         assertTrue(peers.running.get("n2").reachesMajority(), "two of three are there, though none of them leads yet");
-        assertTrue(get(peers.running.get(peers.leader()).commit(TestPeers.put("k", "of two")))
+        assertTrue(await(peers.running.get(peers.leader()).commit(TestPeers.put("k", "of two")))
                 .applied());
         peers.start(peers.joining("n1").existing());
         RaftRegistry back = peers.start(peers.joining("n3").existing());
-        until("n3 knows that it listens", () -> back.voters().equals(List.of("n1", "n2", "n4")));
-        assertTrue(get(back.commit(TestPeers.put("l", "of three"))).applied());
-        assertEquals(List.of("of two", "of three"), values(get(back.current()).under("")));
+        eventually("n3 knows that it listens", () -> back.voters().equals(List.of("n1", "n2", "n4")));
+        assertTrue(await(back.commit(TestPeers.put("l", "of three"))).applied());
+        assertEquals(List.of("of two", "of three"), values(await(back.current()).under("")));
 
         peers.stop("n2");
-        assertTrue(get(peers.running.get("n4").replaceVoter("n2", List.of("n3"))));
-        until("n3 knows that it votes", () -> back.voters().contains("n3"));
+        assertTrue(await(peers.running.get("n4").replaceVoter("n2", List.of("n3"))));
+        eventually("n3 knows that it votes", () -> back.voters().contains("n3"));
         peers.stop("n4");
-        assertTrue(get(peers.running.get(peers.leader()).commit(TestPeers.put("m", "again")))
+        assertTrue(await(peers.running.get(peers.leader()).commit(TestPeers.put("m", "again")))
                 .applied());
     }
 
@@ -329,11 +329,14 @@ class RaftRegistryTest {
     void readsSeeCommitsOfOtherNodes() throws Exception {
         List<RaftRegistry> all = peers.cluster(3);
         for (int i = 0; i < 30; i++) {
-            get(all.get(i % 3).commit(TestPeers.put("k", "v" + i)));
+            await(all.get(i % 3).commit(TestPeers.put("k", "v" + i)));
+            assertEquals(List.of("v" + i), values(all.get(i % 3).now().under("k")), "its own write");
             assertEquals(
-                    List.of("v" + i), values(get(all.get((i + 1) % 3).current()).under("k")));
+                    List.of("v" + i),
+                    values(await(all.get((i + 1) % 3).current()).under("k")));
             assertEquals(
-                    List.of("v" + i), values(get(all.get((i + 2) % 3).current()).under("k")));
+                    List.of("v" + i),
+                    values(await(all.get((i + 2) % 3).current()).under("k")));
         }
     }
 
@@ -357,15 +360,15 @@ class RaftRegistryTest {
                 }
             }
             for (CompletionStage<TxnResult> write : writes) {
-                assertTrue(get(write).applied(), "retried until known");
+                assertTrue(await(write).applied(), "retried until known");
             }
-            assertEquals(40 * (round + 1), get(other.current()).under("k").size());
+            assertEquals(40 * (round + 1), await(other.current()).under("k").size());
             String next = peers.leader();
             assertTrue(peers.running.get(next).leaderTerm().orElseThrow() > term);
-            assertFalse(get(other.commit(inTerm(term))).applied());
+            assertFalse(await(other.commit(inTerm(term))).applied());
             peers.start(peers.joining(leader).existing().withSnapshotThreshold(1_000));
             RaftRegistry back = peers.running.get(leader);
-            assertEquals(40 * (round + 1), get(back.current()).under("k").size());
+            assertEquals(40 * (round + 1), await(back.current()).under("k").size());
         }
     }
 
@@ -374,8 +377,8 @@ class RaftRegistryTest {
         peers = new TestPeers(dir.resolve("small"), 60, 20_000);
         List<RaftRegistry> all = peers.cluster(3);
         RaftRegistry one = all.get(0);
-        get(one.commit(TestPeers.put("k0", "x")));
-        assertEquals(1, get(all.get(2).current()).under("k").size());
+        await(one.commit(TestPeers.put("k0", "x")));
+        assertEquals(1, await(all.get(2).current()).under("k").size());
         long behind = all.get(2).host().division().orElseThrow().getInfo().getLastAppliedIndex();
         peers.stop("n3");
         String large = "x".repeat(60_000);
@@ -384,15 +387,15 @@ class RaftRegistryTest {
             writes.add(one.commit(TestPeers.put("k" + i % 10, large)));
         }
         for (CompletionStage<TxnResult> write : writes) {
-            get(write);
+            await(write);
         }
-        get(one.commit(TestPeers.put("k0", "last")));
+        await(one.commit(TestPeers.put("k0", "last")));
 
         // Started alone, n3 has no leader, so it gets nothing before the watch is set. The others must have truncated
         // their logs by then, which happens on the first write after a snapshot.
         for (String id : List.of("n1", "n2")) {
-            until(id + " cut its log", () -> {
-                get(all.get(0).commit(TestPeers.put("k1", "more")));
+            eventually(id + " cut its log", () -> {
+                await(all.get(0).commit(TestPeers.put("k1", "more")));
                 return logStart(id) > behind;
             });
         }
@@ -403,18 +406,18 @@ class RaftRegistryTest {
         three.watch("k", seen::add);
         one = peers.start(peers.first("n1").existing());
         peers.start(peers.joining("n2").existing());
-        assertEquals("last", get(three.current()).under("k0").get(0).value());
-        until("a resync instead of 150 events", () -> seen.stream().anyMatch(e -> e instanceof WatchEvent.Resync));
+        assertEquals("last", await(three.current()).under("k0").get(0).value());
+        eventually("a resync instead of 150 events", () -> seen.stream().anyMatch(e -> e instanceof WatchEvent.Resync));
         assertTrue(seen.size() < 150, "got " + seen.size());
-        get(one.commit(TestPeers.put("k0", "after")));
-        assertEquals("after", get(three.current()).under("k0").get(0).value());
+        await(one.commit(TestPeers.put("k0", "after")));
+        assertEquals("after", await(three.current()).under("k0").get(0).value());
 
         peers.stop("n3");
         RaftRegistry again = peers.start(peers.joining("n3").existing());
-        assertEquals("after", get(again.current()).under("k0").get(0).value());
+        assertEquals("after", await(again.current()).under("k0").get(0).value());
         RaftRegistry four = peers.start(peers.joining("n4"));
-        assertEquals(RaftRegistry.Role.LISTENER, get(one.addPeer("n4", peers.address("n4"))));
-        assertEquals("after", get(four.current()).under("k0").get(0).value());
+        assertEquals(RaftRegistry.Role.LISTENER, await(one.addPeer("n4", peers.address("n4"))));
+        assertEquals("after", await(four.current()).under("k0").get(0).value());
     }
 
     @Test
@@ -428,18 +431,18 @@ class RaftRegistryTest {
             List<Op> puts = IntStream.range(first, first + 10)
                     .<Op>mapToObj(i -> new Op.Put("large/" + i, large))
                     .toList();
-            get(one.commit(new Txn("from-" + first, List.of(), puts)));
+            await(one.commit(new Txn("from-" + first, List.of(), puts)));
         }
-        until("the values are in a snapshot, and the log is cut", () -> {
-            get(one.commit(TestPeers.put("filler", "")));
+        eventually("the values are in a snapshot, and the log is cut", () -> {
+            await(one.commit(TestPeers.put("filler", "")));
             return snapshotBytes(one) > 50_000_000 && logStart("n1") > 0;
         });
 
         RaftRegistry two = peers.start(peers.joining("n2"));
-        assertEquals(RaftRegistry.Role.VOTER, get(one.addPeer("n2", peers.address("n2"))));
-        assertTrue(get(two.commit(TestPeers.put("after", "y"))).applied());
+        assertEquals(RaftRegistry.Role.VOTER, await(one.addPeer("n2", peers.address("n2"))));
+        assertTrue(await(two.commit(TestPeers.put("after", "y"))).applied());
         assertEquals(
-                Collections.nCopies(values, large), values(get(two.current()).under("large/")));
+                Collections.nCopies(values, large), values(await(two.current()).under("large/")));
         assertTrue(snapshotBytes(two) > 50_000_000);
     }
 
@@ -465,31 +468,31 @@ class RaftRegistryTest {
     void aRestartedListenerIsPromotedAndElectsTheNextLeader() throws Exception {
         RaftRegistry one = peers.start(peers.first("n1").withMaxVoters(1));
         RaftRegistry joined = peers.start(peers.joining("n2"));
-        assertEquals(RaftRegistry.Role.LISTENER, get(one.addPeer("n2", peers.address("n2"))));
-        get(one.commit(TestPeers.put("k", "before")));
-        get(joined.current());
+        assertEquals(RaftRegistry.Role.LISTENER, await(one.addPeer("n2", peers.address("n2"))));
+        await(one.commit(TestPeers.put("k", "before")));
+        await(joined.current());
         peers.close();
         one = peers.start(peers.first("n1").existing());
         RaftRegistry two = peers.start(peers.joining("n2").existing());
         RaftServer.Division division = two.host().division().orElseThrow();
         assertTrue(division.getInfo().isListener());
-        until("no election timer can block the promotion", () -> RaftServerSupervisor.electionTimers(division)
+        eventually("no election timer can block the promotion", () -> RaftServerSupervisor.electionTimers(division)
                 .isEmpty());
 
-        get(one.removePeer("nobody", List.of("n2")));
-        until(
+        await(one.removePeer("nobody", List.of("n2")));
+        eventually(
                 "n2 has an election timer",
                 () -> RaftServerSupervisor.electionTimers(division).size() == 1);
-        get(one.removePeer("n1"));
-        until("n2 leads", () -> two.leaderTerm().isPresent());
-        assertEquals(List.of("before"), values(get(two.current()).under("k")));
+        await(one.removePeer("n1"));
+        eventually("n2 leads", () -> two.leaderTerm().isPresent());
+        assertEquals(List.of("before"), values(await(two.current()).under("k")));
     }
 
     @Test
     @Tag("soak")
     void aNewPeerAtTheAddressOfADeadOneDoesNotAnswerForIt() throws Exception {
         RaftRegistry one = peers.cluster(1).get(0);
-        get(one.commit(TestPeers.put("k", "x")));
+        await(one.commit(TestPeers.put("k", "x")));
         RaftRegistry newcomer = peers.start(peers.joining("n2"));
         failToAdd(one, "dead", peers.address("n2"));
         assertEquals(List.of(), newcomer.voters(), "it has accepted no log");
@@ -500,10 +503,10 @@ class RaftRegistryTest {
     void joinOfDeadPeerFailsUnderLoadAndListenersKeepFollowing() throws Exception {
         RaftRegistry one = peers.start(peers.first("n1").withMaxVoters(1));
         RaftRegistry listener = peers.start(peers.joining("n2"));
-        assertEquals(RaftRegistry.Role.LISTENER, get(one.addPeer("n2", peers.address("n2"))));
+        assertEquals(RaftRegistry.Role.LISTENER, await(one.addPeer("n2", peers.address("n2"))));
         failToAdd(one, "dead", peers.address("dead"));
-        get(one.commit(TestPeers.put("after", "x")));
-        until(
+        await(one.commit(TestPeers.put("after", "x")));
+        eventually(
                 "the listener has the new entry",
                 () -> listener.now().get("after").isPresent());
     }
@@ -513,9 +516,9 @@ class RaftRegistryTest {
         AtomicBoolean triedOnce = new AtomicBoolean();
         CompletableFuture<?> adding =
                 leader.addPeer(id, address, () -> triedOnce.getAndSet(true)).toCompletableFuture();
-        until(
+        eventually(
                 "the attempt has ended",
-                () -> get(leader.commit(TestPeers.put("busy", ""))).applied() && adding.isDone());
+                () -> await(leader.commit(TestPeers.put("busy", ""))).applied() && adding.isDone());
         assertTrue(adding.isCompletedExceptionally());
     }
 
@@ -525,10 +528,10 @@ class RaftRegistryTest {
         peers.leader();
         peers.start(peers.joining("n2"));
         AtomicBoolean asked = new AtomicBoolean();
-        ExecutionException e = assertThrows(
-                ExecutionException.class,
-                () -> get(one.addPeer("n2", peers.address("n2"), () -> asked.getAndSet(true))));
-        assertEquals("adding peer n2 was cancelled", e.getCause().getMessage());
+        RegistryException e = assertThrows(
+                RegistryException.class,
+                () -> await(one.addPeer("n2", peers.address("n2"), () -> asked.getAndSet(true))));
+        assertEquals("adding peer n2 was cancelled", e.getMessage());
         assertEquals(List.of(new RaftSettings.Peer("n1", peers.address("n1"))), one.peers());
     }
 
@@ -536,13 +539,13 @@ class RaftRegistryTest {
     @Tag("soak")
     void peerWithCompleteLogIsAddedToIdleCluster() throws Exception {
         RaftRegistry one = peers.cluster(1).get(0);
-        get(one.commit(TestPeers.put("k", "x")));
+        await(one.commit(TestPeers.put("k", "x")));
         RaftRegistry two = peers.start(peers.joining("n2"));
         SetConfigurationRequest.Arguments withAbsentPeer = SetConfigurationRequest.Arguments.newBuilder()
                 .setServersInNewConf(List.of(raftPeer("n1")))
                 .setListenersInNewConf(List.of(raftPeer("n2"), raftPeer("absent")))
                 .build();
-        until("a failed attempt has sent n2 the log", () -> {
+        eventually("a failed attempt has sent n2 the log", () -> {
             SetConfigurationRequest request = new SetConfigurationRequest(
                     ClientId.randomId(), one.host().selfId(), one.host().groupId(), 1, withAbsentPeer);
             assertThrows(
@@ -551,7 +554,7 @@ class RaftRegistryTest {
             return two.now().get("k").isPresent();
         });
 
-        assertEquals(RaftRegistry.Role.VOTER, get(one.addPeer("n2", peers.address("n2"))));
+        assertEquals(RaftRegistry.Role.VOTER, await(one.addPeer("n2", peers.address("n2"))));
     }
 
     private RaftPeer raftPeer(String id) throws IOException {
@@ -575,13 +578,13 @@ class RaftRegistryTest {
         RaftRegistry one = all.get(0);
         List<WatchEvent> seen = Collections.synchronizedList(new ArrayList<>());
         one.watch("", seen::add);
-        get(one.commit(TestPeers.put("k", "1")));
+        await(one.commit(TestPeers.put("k", "1")));
         one.host().server().close(); // Ratis does this after a pause longer than its threshold.
-        assertTrue(get(one.commit(TestPeers.put("k", "2"))).applied());
+        assertTrue(await(one.commit(TestPeers.put("k", "2"))).applied());
         one.host().division().orElseThrow().close(); // Ratis does this after a failure of the log or the state machine.
-        assertTrue(get(one.commit(TestPeers.put("k", "3"))).applied());
-        assertEquals(List.of("3"), values(get(one.current()).under("k")));
-        until("three events", () -> seen.size() >= 3);
+        assertTrue(await(one.commit(TestPeers.put("k", "3"))).applied());
+        assertEquals(List.of("3"), values(await(one.current()).under("k")));
+        eventually("three events", () -> seen.size() >= 3);
         assertEquals(
                 List.of("1", "2", "3"),
                 seen.stream()
@@ -602,14 +605,11 @@ class RaftRegistryTest {
                 .forEach(peers::stop);
         RaftRegistry alone = peers.running.get(leader);
         CompletionStage<TxnResult> write = alone.commit(TestPeers.put("k", "lost?"));
-        until("it steps down", () -> alone.leaderTerm().isEmpty());
+        eventually("it steps down", () -> alone.leaderTerm().isEmpty());
         CompletionStage<RegistryState> read = alone.current();
-        ExecutionException e = assertThrows(ExecutionException.class, () -> get(write));
-        assertInstanceOf(RegistryException.class, e.getCause());
-        assertTrue(
-                e.getCause().getMessage().contains("outcome unknown"),
-                e.getCause().getMessage());
-        assertThrows(ExecutionException.class, () -> get(read));
+        RegistryException e = assertThrows(RegistryException.class, () -> await(write));
+        assertTrue(e.getMessage().contains("outcome unknown"), e.getMessage());
+        assertThrows(RegistryException.class, () -> await(read));
     }
 
     @Test
@@ -628,7 +628,7 @@ class RaftRegistryTest {
     @Test
     void garbageFromTheNetworkIsRefusedBeforeItIsLogged() throws Exception {
         RaftRegistry one = peers.start(peers.first("n1"));
-        get(one.commit(TestPeers.put("k", "1")));
+        await(one.commit(TestPeers.put("k", "1")));
         RaftGroup group = RaftGroup.valueOf(
                 RaftGroupId.valueOf(peers.group),
                 RaftServerSupervisor.toRaft(new RaftSettings.Peer("n1", peers.address("n1"))));
@@ -638,7 +638,7 @@ class RaftRegistryTest {
                 .build()) {
             assertThrows(StateMachineException.class, () -> client.io().send(Message.valueOf("rm -rf")));
         }
-        assertTrue(get(one.commit(TestPeers.put("k", "2"))).applied());
+        assertTrue(await(one.commit(TestPeers.put("k", "2"))).applied());
     }
 
     @Test
@@ -647,7 +647,7 @@ class RaftRegistryTest {
         RaftSettings second = RaftSettings.first("n2", peers.address("n1"), peers.group, dir.resolve("n2"));
         IOException e = assertThrows(IOException.class, () -> RaftRegistry.start(second));
         assertTrue(e.getMessage().contains(peers.address("n1")), e.getMessage());
-        assertTrue(get(one.commit(TestPeers.put("k", ""))).applied());
+        assertTrue(await(one.commit(TestPeers.put("k", ""))).applied());
         assertNull(Thread.getDefaultUncaughtExceptionHandler(), "Ratis's would exit");
     }
 
@@ -659,12 +659,12 @@ class RaftRegistryTest {
                 .mapToObj(i -> all.get(i % 3).commit(TestPeers.put("k" + i, "")))
                 .toList();
         for (CompletionStage<TxnResult> write : writes) {
-            assertTrue(get(write).applied());
+            assertTrue(await(write).applied());
         }
-        assertEquals(300, get(all.get(1).current()).under("k").size());
+        assertEquals(300, await(all.get(1).current()).under("k").size());
         assertEquals(
                 300,
-                get(all.get(1).current()).under("k").stream()
+                await(all.get(1).current()).under("k").stream()
                         .map(Entry::modRevision)
                         .distinct()
                         .count());
@@ -672,8 +672,8 @@ class RaftRegistryTest {
 
     @Test
     void twoVotersContinueAtNewAddresses() throws Exception {
-        get(peers.cluster(2).get(1).commit(TestPeers.put("kept", "1")));
-        get(peers.running.get("n2").current());
+        await(peers.cluster(2).get(1).commit(TestPeers.put("kept", "1")));
+        await(peers.running.get("n2").current());
         List<String> ids = List.of("n1", "n2");
         ids.forEach(peers::stop);
         Map<String, String> moved = Map.of("n1", peers.move("n1"), "n2", peers.move("n2"));
@@ -681,8 +681,8 @@ class RaftRegistryTest {
             peers.start(peers.joining(id).existing()).useAddresses(peer -> Optional.of(moved.get(peer)));
         }
         for (RaftRegistry peer : peers.running.values()) {
-            get(peer.commit(TestPeers.put("later", "2")));
-            assertEquals(List.of("1"), values(get(peer.current()).under("kept")));
+            await(peer.commit(TestPeers.put("later", "2")));
+            assertEquals(List.of("1"), values(await(peer.current()).under("kept")));
         }
     }
 }

@@ -6,7 +6,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.UUID;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 
 /**
@@ -78,7 +77,7 @@ final class RegistryPeerMain {
 
     private static String added(RaftRegistry registry) {
         try {
-            registry.awaitAdded(TimeUnit.SECONDS.toMillis(Eventually.DEADLINE_S));
+            registry.awaitAdded(60_000);
             return "yes";
         } catch (InterruptedException | RegistryException e) {
             return e.toString();

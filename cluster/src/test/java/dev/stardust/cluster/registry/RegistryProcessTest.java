@@ -1,7 +1,7 @@
 package dev.stardust.cluster.registry;
 
-import static dev.stardust.cluster.registry.Eventually.get;
-import static dev.stardust.cluster.registry.Eventually.until;
+import static dev.stardust.testing.Eventually.await;
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -36,8 +36,8 @@ class RegistryProcessTest {
         }
         for (String id : List.of("n2", "n3")) {
             peers.get(id).started();
-            assertEquals("VOTER", get(peers.get("n1").ask("add", id + " " + addresses.get(id))));
-            assertEquals("yes", get(peers.get(id).ask("added", "")));
+            assertEquals("VOTER", await(peers.get("n1").ask("add", id + " " + addresses.get(id))));
+            assertEquals("yes", await(peers.get(id).ask("added", "")));
         }
     }
 
@@ -58,9 +58,9 @@ class RegistryProcessTest {
 
     private String leader(List<String> among) throws Exception {
         String[] found = new String[1];
-        until("a leader among " + among, () -> {
+        eventually("a leader among " + among, () -> {
             for (String id : among) {
-                if (!get(peers.get(id).ask("term", "")).equals("none")) {
+                if (!await(peers.get(id).ask("term", "")).equals("none")) {
                     found[0] = id;
                     return true;
                 }
@@ -87,7 +87,7 @@ class RegistryProcessTest {
     }
 
     private void assertHolds(String id, int keys) throws Exception {
-        List<String> found = List.of(get(peers.get(id).ask("read", "k")).split(","));
+        List<String> found = List.of(await(peers.get(id).ask("read", "k")).split(","));
         List<String> missing = IntStream.range(0, keys)
                 .mapToObj(i -> "k" + i)
                 .filter(key -> !found.contains(key))
@@ -98,7 +98,7 @@ class RegistryProcessTest {
 
     private static void assertApplied(List<CompletableFuture<String>> answers) throws Exception {
         for (CompletableFuture<String> answer : answers) {
-            String result = get(answer);
+            String result = await(answer);
             assertTrue(result.startsWith("true "), result);
         }
     }
@@ -107,22 +107,22 @@ class RegistryProcessTest {
     @Tag("soak")
     void killedPeersLoseNothingAcknowledgedAndRetriesApplyOnce() throws Exception {
         String leader = leader(List.copyOf(peers.keySet()));
-        long term = Long.parseLong(get(peers.get(leader).ask("term", "")));
+        long term = Long.parseLong(await(peers.get(leader).ask("term", "")));
         List<String> survivors = others(leader);
         assertApplied(putTwice(0, 60, survivors));
         List<CompletableFuture<String>> lost = putTwice(60, 200, List.of(leader));
         List<CompletableFuture<String>> answers = putTwice(60, 200, survivors.subList(0, 1));
         peers.get(leader).close();
         assertApplied(answers);
-        until("the killed one's answers are settled", () -> lost.stream().allMatch(CompletableFuture::isDone));
+        eventually("the killed one's answers are settled", () -> lost.stream().allMatch(CompletableFuture::isDone));
         String next = leader(survivors);
         assertHolds(next, 200);
-        assertEquals("false", get(peers.get(survivors.get(0)).ask("in-term", term + " late")), "of the dead leader");
+        assertEquals("false", await(peers.get(survivors.get(0)).ask("in-term", term + " late")), "of the dead leader");
 
         start(leader);
         peers.get(leader).started();
         assertHolds(leader, 200);
-        assertEquals("true 201", get(peers.get(leader).ask("put", "request-200 k200 x")), "each applied once");
+        assertEquals("true 201", await(peers.get(leader).ask("put", "request-200 k200 x")), "each applied once");
 
         for (int round = 0; round < 2; round++) {
             String follower = others(leader(List.copyOf(peers.keySet()))).get(0);
@@ -149,14 +149,14 @@ class RegistryProcessTest {
     @Test
     void aStoppedLeaderIsReplacedAndComesBackAsAFollower() throws Exception {
         String leader = leader(List.copyOf(peers.keySet()));
-        long term = Long.parseLong(get(peers.get(leader).ask("term", "")));
+        long term = Long.parseLong(await(peers.get(leader).ask("term", "")));
         peers.get(leader).signal("STOP");
         String next = leader(others(leader));
-        assertTrue(Long.parseLong(get(peers.get(next).ask("term", ""))) > term);
-        assertTrue(get(peers.get(next).ask("put", "while-stopped k0 x")).startsWith("true "));
+        assertTrue(Long.parseLong(await(peers.get(next).ask("term", ""))) > term);
+        assertTrue(await(peers.get(next).ask("put", "while-stopped k0 x")).startsWith("true "));
         peers.get(leader).signal("CONT");
-        assertEquals("false", get(peers.get(leader).ask("in-term", term + " late")));
+        assertEquals("false", await(peers.get(leader).ask("in-term", term + " late")));
         assertHolds(leader, 1);
-        assertTrue(get(peers.get(leader).ask("put", "after k1 x")).startsWith("true "));
+        assertTrue(await(peers.get(leader).ask("put", "after k1 x")).startsWith("true "));
     }
 }

@@ -1,7 +1,7 @@
 package dev.stardust.cluster.registry;
 
-import static dev.stardust.cluster.registry.Eventually.get;
-import static dev.stardust.cluster.registry.Eventually.until;
+import static dev.stardust.testing.Eventually.await;
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -42,16 +42,16 @@ class RenewalBatcherTest {
             List<Op> grants = IntStream.rangeClosed(1, HOSTS)
                     .<Op>mapToObj(host -> new Op.LeaseRenew("l" + host, 1))
                     .toList();
-            get(all.get(0).commit(new Txn("grants", List.of(), grants)));
-            long firstIndex = get(all.get(0).current()).index();
+            await(all.get(0).commit(new Txn("grants", List.of(), grants)));
+            long firstIndex = await(all.get(0).current()).index();
 
             List<CompletionStage<TxnResult>> results = IntStream.rangeClosed(0, HOSTS)
                     .mapToObj(host -> all.get(host % all.size()).renew(renewal(host)))
                     .toList();
             for (int host = 0; host <= HOSTS; host++) {
-                assertEquals(host != 0, get(results.get(host)).applied(), "host " + host);
+                assertEquals(host != 0, await(results.get(host)).applied(), "host " + host);
             }
-            RegistryState state = get(all.get(0).current());
+            RegistryState state = await(all.get(0).current());
             assertEquals(
                     Collections.nCopies(HOSTS, TTL_MS),
                     state.leaseViews().stream().map(Registry.LeaseView::ttlMs).toList());
@@ -64,7 +64,7 @@ class RenewalBatcherTest {
                     .forEach(peers::stop);
             CompletableFuture<TxnResult> withoutMajority =
                     alone.renew(renewal(1)).toCompletableFuture();
-            until("the leader has stepped down", () -> alone.leaderTerm().isEmpty());
+            eventually("the leader has stepped down", () -> alone.leaderTerm().isEmpty());
             assertTrue(!withoutMajority.isDone() || withoutMajority.isCompletedExceptionally());
         }
     }
@@ -72,12 +72,12 @@ class RenewalBatcherTest {
     @Test
     void aBatchInWhichALeaseExpiresAtTheLastMomentIsDeclinedAndRevivesNothing() throws Exception {
         FakeRegistry registry = new FakeRegistry();
-        get(registry.commit(new Txn("grant", List.of(), List.of(new Op.LeaseRenew("l1", 1)))));
+        await(registry.commit(new Txn("grant", List.of(), List.of(new Op.LeaseRenew("l1", 1)))));
         registry.beforeNextCommit(
                 () -> registry.commit(new Txn("end", List.of(), List.of(new Op.LeaseEnd("l1", "expired")))));
         Lane lane = Background.shared().lane("batches");
         try {
-            assertEquals(Optional.empty(), get(new RenewalBatcher(registry, lane).add(renewal(1))));
+            assertEquals(Optional.empty(), await(new RenewalBatcher(registry, lane).add(renewal(1))));
             assertEquals(List.of(), registry.now().leaseViews());
         } finally {
             lane.shutdownNow();

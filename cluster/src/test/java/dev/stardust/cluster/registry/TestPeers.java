@@ -1,5 +1,8 @@
 package dev.stardust.cluster.registry;
 
+import static dev.stardust.testing.Eventually.await;
+import static dev.stardust.testing.Eventually.eventually;
+
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -78,7 +81,7 @@ final class TestPeers implements AutoCloseable {
         all.add(start(first("n1")));
         for (int i = 2; i <= size; i++) {
             all.add(start(joining("n" + i)));
-            Eventually.get(all.get(0).addPeer("n" + i, address("n" + i)));
+            await(all.get(0).addPeer("n" + i, address("n" + i)));
         }
         return all;
     }
@@ -86,7 +89,7 @@ final class TestPeers implements AutoCloseable {
     /** Waits for a ready leader and returns its id. */
     String leader() throws Exception {
         String[] leader = new String[1];
-        Eventually.until("a leader is ready", () -> {
+        eventually("a leader is ready", () -> {
             leader[0] = running.entrySet().stream()
                     .filter(e -> e.getValue().leaderTerm().isPresent())
                     .map(Map.Entry::getKey)

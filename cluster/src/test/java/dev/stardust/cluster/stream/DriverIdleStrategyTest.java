@@ -1,5 +1,6 @@
 package dev.stardust.cluster.stream;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -9,7 +10,6 @@ import java.net.InetAddress;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.BooleanSupplier;
 import org.agrona.concurrent.UnsafeBuffer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -23,12 +23,6 @@ class DriverIdleStrategyTest {
 
     private void pass(long ms) {
         nowNs.addAndGet(TimeUnit.MILLISECONDS.toNanos(ms));
-    }
-
-    private static void until(BooleanSupplier condition) throws InterruptedException {
-        while (!condition.getAsBoolean()) {
-            Thread.sleep(5);
-        }
     }
 
     @Test
@@ -51,7 +45,7 @@ class DriverIdleStrategyTest {
         Thread sleeper = new Thread(() -> activity.sleepWhileInactive(TimeUnit.DAYS.toMillis(1)));
         sleeper.setDaemon(true);
         sleeper.start();
-        until(() -> sleeper.getState() == Thread.State.TIMED_WAITING);
+        eventually(() -> assertTrue(sleeper.getState() == Thread.State.TIMED_WAITING));
         activity.expect(1);
         sleeper.join(60_000);
         assertFalse(sleeper.isAlive());
@@ -76,12 +70,12 @@ class DriverIdleStrategyTest {
             sender.send(new UnsafeBuffer(new byte[8]), 0, 8, 60_000);
             assertTrue(activity.isActive());
             pass(StreamActivity.AFTER_DATA_MS);
-            until(() -> receiver.poll((buffer, offset, length) -> true, 1) == 1);
+            eventually(() -> assertTrue(receiver.poll((buffer, offset, length) -> true, 1) == 1));
             assertEquals(0, receiver.refused());
 
             try (StreamTransport worker = StreamTransport.connectBriefly(directory, endpoint)) {
                 worker.openReceiver().close();
-                until(activity::isActive);
+                eventually(() -> assertTrue(activity.isActive()));
             }
         }
     }

@@ -1,5 +1,6 @@
 package dev.stardust.hypervisor.console;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -90,11 +91,8 @@ class ConsoleServerTest {
         return client;
     }
 
-    private void awaitClients(int count) throws InterruptedException {
-        for (int i = 0; i < 10_000 && server.clients() != count; i++) {
-            Thread.sleep(1);
-        }
-        assertEquals(count, server.clients());
+    private void awaitClients(int count) {
+        eventually(() -> assertEquals(count, server.clients()));
     }
 
     private void print(String text) {

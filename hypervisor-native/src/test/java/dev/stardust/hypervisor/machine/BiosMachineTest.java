@@ -1,5 +1,6 @@
 package dev.stardust.hypervisor.machine;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -122,14 +123,12 @@ class BiosMachineTest {
     private static void awaitText(SocketChannel console, String text) throws Exception {
         console.configureBlocking(false);
         StringBuilder printed = new StringBuilder();
-        ByteBuffer buffer = ByteBuffer.allocate(4096);
-        for (int waited = 0; printed.indexOf(text) < 0; waited++) {
-            assertTrue(waited < 12_000, printed::toString);
-            Thread.sleep(10);
+        eventually(() -> {
+            ByteBuffer buffer = ByteBuffer.allocate(4096);
             console.read(buffer);
             printed.append(StandardCharsets.ISO_8859_1.decode(buffer.flip()));
-            buffer.clear();
-        }
+            assertTrue(printed.indexOf(text) >= 0, printed::toString);
+        });
     }
 
     @Test

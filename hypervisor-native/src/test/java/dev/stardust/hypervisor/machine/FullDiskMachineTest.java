@@ -1,8 +1,8 @@
 package dev.stardust.hypervisor.machine;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.hypervisor.boot.BootSpec;
 import dev.stardust.hypervisor.machine.MachineSpec.Disk;
@@ -13,7 +13,6 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.concurrent.Callable;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
@@ -32,14 +31,6 @@ class FullDiskMachineTest {
 
     private static <T> T get(CompletionStage<T> stage) throws Exception {
         return stage.toCompletableFuture().get(120, TimeUnit.SECONDS);
-    }
-
-    private static void await(String what, Callable<Boolean> condition) throws Exception {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(120);
-        while (!condition.call()) {
-            assertTrue(System.nanoTime() < deadline, "not within 120 s: " + what);
-            Thread.sleep(5);
-        }
     }
 
     private KvmMachine machine(String name, BootSpec boot, HeapDisk disk) {
@@ -62,7 +53,7 @@ class FullDiskMachineTest {
         KvmMachine second = machine("second", null, new HeapDisk(DISK_BYTES));
         try {
             get(first.resume());
-            await("it waits", () -> first.statusNow().reason().equals(WAITING));
+            eventually("it waits", () -> first.statusNow().reason().equals(WAITING));
             assertEquals(Phase.RUNNING, first.statusNow().phase());
             get(first.pause());
             assertEquals("", first.statusNow().reason());
@@ -72,12 +63,12 @@ class FullDiskMachineTest {
             second.restoreState(get(first.saveState()));
             second.memory().write(0, ram);
             get(second.resume());
-            await("it writes elsewhere", () -> log("second").matches("(?s).* disk_checked=[1-9].*"));
+            eventually("it writes elsewhere", () -> log("second").matches("(?s).* disk_checked=[1-9].*"));
 
             get(first.resume());
             assertEquals(WAITING, first.statusNow().reason());
             full.failWith(null);
-            await("it writes", () -> log("first").matches("(?s).* disk_checked=[1-9].*"));
+            eventually("it writes", () -> log("first").matches("(?s).* disk_checked=[1-9].*"));
             assertEquals("", first.statusNow().reason());
             for (String name : List.of("first", "second")) {
                 assertFalse(log(name).matches("(?s).*(\nerror|errors=[1-9]).*"), log(name));

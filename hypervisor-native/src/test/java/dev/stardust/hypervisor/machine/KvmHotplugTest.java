@@ -1,5 +1,6 @@
 package dev.stardust.hypervisor.machine;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -28,7 +29,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -295,12 +295,10 @@ class KvmHotplugTest {
     }
 
     private void await(BooleanSupplier condition) {
-        long startNs = System.nanoTime();
-        while (!condition.getAsBoolean()) {
+        eventually("the guest reacts", () -> {
             assertEquals("", machine.statusNow().reason());
-            assertTrue(System.nanoTime() - startNs < TIMEOUT.toNanos(), "timed out");
-            LockSupport.parkNanos(1_000_000);
-        }
+            return condition.getAsBoolean();
+        });
     }
 
     private static <T> T get(CompletionStage<T> stage) {

@@ -1,5 +1,6 @@
 package dev.stardust.hypervisor.machine;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -28,7 +29,6 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 import java.util.zip.CRC32C;
 import org.agrona.concurrent.UnsafeBuffer;
@@ -88,14 +88,6 @@ class KvmMachineTest {
         return new UnsafeBuffer(machine.memory().address() + TestGuests.COUNTER, 64).getLongVolatile(n * 8);
     }
 
-    private static void await(String what, BooleanSupplier condition) throws InterruptedException {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(120);
-        while (!condition.getAsBoolean()) {
-            assertTrue(System.nanoTime() < deadline, "not within 120 s: " + what);
-            Thread.sleep(1);
-        }
-    }
-
     @Test
     void guestPrintsItsCommandLineAndExits() throws Exception {
         KvmMachine machine = machine("hello");
@@ -126,14 +118,14 @@ class KvmMachineTest {
     void pauseStopsGuestAndResumeContinuesIt() throws Exception {
         KvmMachine machine = machine("counter");
         get(machine.resume());
-        await("counting", () -> counter(machine, 0) > 1000);
+        eventually("counting", () -> counter(machine, 0) > 1000);
         get(machine.pause());
         long paused = counter(machine, 0);
         assertEquals(Phase.PAUSED, machine.statusNow().phase());
         Thread.sleep(50);
         assertEquals(paused, counter(machine, 0));
         get(machine.resume());
-        await("counting again", () -> counter(machine, 0) > paused);
+        eventually("counting again", () -> counter(machine, 0) > paused);
     }
 
     @ParameterizedTest
@@ -151,7 +143,7 @@ class KvmMachineTest {
         }
         long before = counter(machine, 0);
         get(machine.resume());
-        await("going on", () -> counter(machine, 0) > before);
+        eventually("going on", () -> counter(machine, 0) > before);
         assertEquals(Phase.RUNNING, machine.statusNow().phase(), () -> machine.statusNow()
                 .toString());
     }
@@ -179,7 +171,7 @@ class KvmMachineTest {
             get(machine.resume());
             KvmMachine running = machine;
             long start = counter(machine, 0);
-            await("going on", () -> counter(running, 0) > start + 3);
+            eventually("going on", () -> counter(running, 0) > start + 3);
             machine = moved(machine);
         }
         assertEquals(Phase.PAUSED, machine.statusNow().phase());
@@ -192,7 +184,7 @@ class KvmMachineTest {
             get(machine.resume());
             KvmMachine running = machine;
             long start = counter(machine, 0);
-            await("ticking", () -> counter(running, 0) > start + 5);
+            eventually("ticking", () -> counter(running, 0) > start + 5);
             assertEquals(Phase.RUNNING, machine.statusNow().phase(), () -> running.statusNow()
                     .toString());
             machine = moved(machine);
@@ -215,12 +207,12 @@ class KvmMachineTest {
     void dirtyLogHasExactlyThePagesThatWereWritten() throws Exception {
         KvmMachine machine = machine("counter");
         get(machine.resume());
-        await("counting, after the first walk through the page tables", () -> counter(machine, 0) > 0);
+        eventually("counting, after the first walk through the page tables", () -> counter(machine, 0) > 0);
         machine.startDirtyLog();
         machine.startDirtyLog();
         DirtyBitmap dirty = DirtyBitmap.forBytes(machine.memory().sizeBytes());
         long before = counter(machine, 0);
-        await("counting", () -> counter(machine, 0) > before + 1000);
+        eventually("counting", () -> counter(machine, 0) > before + 1000);
         machine.memory().putU8(0x50_0123, 1); // as a device does
         machine.collectDirty(dirty);
         // On AMD CPUs, nested paging counts walks of the guest's page tables as writes.
@@ -251,7 +243,7 @@ class KvmMachineTest {
         DirtyBitmap dirty = DirtyBitmap.forBytes(size);
         for (int round = 0; round <= 300; round++) {
             long before = counter(machine, 0);
-            await("writing", () -> counter(machine, 0) > before);
+            eventually("writing", () -> counter(machine, 0) > before);
             if (round == 300) {
                 get(machine.pause());
             }
@@ -272,7 +264,7 @@ class KvmMachineTest {
     void ramStartsFromBaseWithoutModifyingIt() throws Exception {
         KvmMachine first = machine("counter");
         get(first.resume());
-        await("counting", () -> counter(first, 0) > 1000);
+        eventually("counting", () -> counter(first, 0) > 1000);
         get(first.pause());
         MachineState state = get(first.saveState());
         byte[] ram = new byte[MEMORY_MIB << 20];
@@ -285,7 +277,7 @@ class KvmMachineTest {
             long start = counter(first, 0);
             assertEquals(start, counter(clone, 0));
             get(clone.resume());
-            await("counting on", () -> counter(clone, 0) > start + 1000);
+            eventually("counting on", () -> counter(clone, 0) > start + 1000);
         }
         assertArrayEquals(ram, Files.readAllBytes(base));
     }
@@ -296,7 +288,8 @@ class KvmMachineTest {
                 MachineSpec.of("smp", MEMORY_MIB, dir.resolve("serial.log")).withCpus(2, CpuTemplate.HOST);
         KvmMachine first = machine(spec.withBoot(BootSpec.of(TestGuests.build("smp", dir), "")));
         get(first.resume());
-        await("both count", () -> counter(first, 0) > 1000 && first.memory().getU32(SECOND_COUNTER) > 1000);
+        eventually(
+                "both count", () -> counter(first, 0) > 1000 && first.memory().getU32(SECOND_COUNTER) > 1000);
         get(first.pause());
         long counted = counter(first, 0) + first.memory().getU32(SECOND_COUNTER);
         Thread.sleep(50);
@@ -309,7 +302,7 @@ class KvmMachineTest {
         get(second.resume());
         long firstAt = counter(first, 0);
         long secondAt = first.memory().getU32(SECOND_COUNTER);
-        await(
+        eventually(
                 "both count on",
                 () -> counter(second, 0) > firstAt + 1000 && second.memory().getU32(SECOND_COUNTER) > secondAt + 1000);
     }
@@ -318,7 +311,7 @@ class KvmMachineTest {
     void damagedStateIsRefusedOrRunsAndNeverHarmsTheVmm() throws Exception {
         KvmMachine machine = machine("timer");
         get(machine.resume());
-        await("ticking", () -> counter(machine, 0) > 3);
+        eventually("ticking", () -> counter(machine, 0) > 3);
         get(machine.pause());
         byte[] good = get(machine.saveState()).bytes();
         Random random = new Random(11);
@@ -479,7 +472,7 @@ class KvmMachineTest {
 
         machine.memory().putU64(TestGuests.COUNTER, 1);
         machine.memory().putU8(0x805000, 1);
-        await("counting", () -> machine.memory().getU64(0x801000) > 0);
+        eventually("counting", () -> machine.memory().getU64(0x801000) > 0);
         machine.whilePaused(() -> {
             assertTrue(machine.collectDirty(block, dirty));
             assertTrue(dirty.get(1) && dirty.get(5) && dirty.cardinality() == 2);
@@ -488,7 +481,7 @@ class KvmMachineTest {
             assertEquals(0, dirty.cardinality());
         });
         long count = machine.memory().getU64(0x801000);
-        await("counting again", () -> machine.memory().getU64(0x801000) > count);
+        eventually("counting again", () -> machine.memory().getU64(0x801000) > count);
         assertEquals(Phase.RUNNING, machine.statusNow().phase());
     }
 

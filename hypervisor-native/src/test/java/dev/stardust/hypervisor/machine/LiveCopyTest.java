@@ -1,5 +1,7 @@
 package dev.stardust.hypervisor.machine;
 
+import static dev.stardust.testing.Eventually.eventually;
+import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.hypervisor.boot.BootSpec;
@@ -97,13 +99,12 @@ class LiveCopyTest {
                 .toList();
     }
 
-    private void awaitHeartbeats(KvmMachine machine, int count) throws Exception {
-        long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(120);
-        while (!Files.exists(dir.resolve("serial.log")) || heartbeats().size() < count) {
+    private void awaitHeartbeats(KvmMachine machine, int count) {
+        eventually("the guest sends heartbeats", () -> {
             MachineStatus status = machine.statusNow();
-            assertTrue(status.phase() == Phase.RUNNING && System.nanoTime() < deadline, status::toString);
-            Thread.sleep(2);
-        }
+            assertEquals(Phase.RUNNING, status.phase(), status::toString);
+            return heartbeats().size() >= count;
+        });
     }
 
     private static <T> T get(CompletionStage<T> stage) throws Exception {

@@ -1,5 +1,6 @@
 package dev.stardust.hypervisor.machine;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.hypervisor.boot.BootSpec;
@@ -32,9 +33,7 @@ class MappedChunksMachineTest {
         KvmMachine machine = KvmMachine.create(spec, List.of(disk), status -> {});
         try {
             machine.resume().toCompletableFuture().get();
-            while (!Files.readString(log).matches("(?s).*(hb n=2|panic).*\n.*")) {
-                Thread.sleep(5);
-            }
+            eventually(() -> assertTrue(Files.readString(log).matches("(?s).*(hb n=2|panic).*\n.*")));
         } finally {
             machine.destroy().toCompletableFuture().get();
         }

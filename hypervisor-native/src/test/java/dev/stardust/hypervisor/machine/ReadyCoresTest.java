@@ -1,5 +1,6 @@
 package dev.stardust.hypervisor.machine;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -34,12 +35,8 @@ class ReadyCoresTest {
         cores.close();
     }
 
-    private void awaitReady(Shape shape) throws InterruptedException {
-        long start = System.nanoTime();
-        while (!cores.isReady(shape)) {
-            assertTrue(System.nanoTime() - start < TimeUnit.MILLISECONDS.toNanos(DEADLINE_MS), "none became ready");
-            Thread.sleep(1);
-        }
+    private void awaitReady(Shape shape) {
+        eventually(() -> assertTrue(cores.isReady(shape)));
     }
 
     @Test

@@ -1,5 +1,6 @@
 package dev.stardust.hypervisor.nbd;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -78,9 +79,7 @@ class NbdServerTest {
                 begun.await();
                 assertTrue(IoThreads.available() < IoThreads.MAX_EXTRA);
                 mayEnd.countDown();
-                while (IoThreads.available() < IoThreads.MAX_EXTRA) {
-                    Thread.sleep(1);
-                }
+                eventually(() -> assertTrue(IoThreads.available() >= IoThreads.MAX_EXTRA));
                 for (int n = 0; n < 15; n++) {
                     client.answer(0);
                 }
@@ -359,10 +358,7 @@ class NbdServerTest {
             for (int i = 0; i < 10; i++) {
                 deaf.send(Nbd.CMD_READ, 0, 0, 32 * MIB);
             }
-            for (int i = 0; i < 1000 && disk.transfers() == before; i++) {
-                Thread.sleep(10);
-            }
-            assertTrue(disk.transfers() > before, "an answer is under way");
+            eventually(() -> assertTrue(disk.transfers() > before, "an answer is under way"));
             assertEquals(512, other.read(0, 512).length);
             ofHaste.quiesce();
             ofHaste.resume();

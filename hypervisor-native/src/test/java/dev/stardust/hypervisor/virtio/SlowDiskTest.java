@@ -1,5 +1,6 @@
 package dev.stardust.hypervisor.virtio;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -16,7 +17,6 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
-import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.IntSupplier;
 import java.util.stream.Stream;
@@ -82,7 +82,7 @@ class SlowDiskTest {
         }
 
         void expectCompleted(int count) throws InterruptedException {
-            await(() -> queue.used() >= count);
+            eventually(() -> assertTrue(queue.used() >= count));
             driver.transport().pause();
             assertEquals(count, queue.used());
             for (int n = 0; n < count; n++) {
@@ -143,12 +143,6 @@ class SlowDiskTest {
         return new Guest(backend -> new BlockDevice(backend, new BlockSettings("d", false)));
     }
 
-    private static void await(BooleanSupplier condition) throws InterruptedException {
-        while (!condition.getAsBoolean()) {
-            Thread.sleep(1);
-        }
-    }
-
     private void expectNeighbourIsServed() throws InterruptedException {
         Guest neighbour = disk();
         neighbour.releaseFrom(0);
@@ -160,11 +154,11 @@ class SlowDiskTest {
     void sixteenRequestsRunAtOnceAndCompleteInOrder() throws InterruptedException {
         Guest slow = disk();
         slow.submit(READ, 0, 20);
-        await(() -> slow.entered.get() >= 16);
+        eventually(() -> assertTrue(slow.entered.get() >= 16));
         expectNeighbourIsServed();
         assertEquals(16, slow.entered.get());
         slow.releaseFrom(1);
-        await(() -> slow.returned.get() == 19);
+        eventually(() -> assertTrue(slow.returned.get() == 19));
         assertEquals(0, slow.queue.used());
         slow.releaseFrom(0);
         slow.expectCompleted(20);
@@ -179,7 +173,7 @@ class SlowDiskTest {
             Guest guest = disk();
             slow.add(guest);
             guest.submit(READ, 0, 16);
-            await(() -> guest.entered.get() > 0);
+            eventually(() -> assertTrue(guest.entered.get() > 0));
         }
         expectNeighbourIsServed();
         assertEquals(IoThreads.MAX_EXTRA, extra.getAsInt());
@@ -190,7 +184,7 @@ class SlowDiskTest {
     void drainWaitsForRunningRequestsWithoutStallingNeighbours(String operation) throws InterruptedException {
         Guest slow = disk();
         slow.submit(READ, 0, 20);
-        await(() -> slow.entered.get() == 16);
+        eventually(() -> assertTrue(slow.entered.get() == 16));
         slow.memory.deviceDirty().clear();
         Thread draining = new Thread(() -> {
             switch (operation) {
@@ -202,8 +196,8 @@ class SlowDiskTest {
         });
         draining.start();
         // A thread that waits for the transport's lock has a blocker, and one that waits for the requests has none.
-        await(() -> !draining.isAlive()
-                || (draining.getState() == Thread.State.WAITING && LockSupport.getBlocker(draining) == null));
+        eventually(() -> assertTrue(!draining.isAlive()
+                || (draining.getState() == Thread.State.WAITING && LockSupport.getBlocker(draining) == null)));
         slow.queue.kick();
         expectNeighbourIsServed();
         assertTrue(draining.isAlive());
@@ -223,7 +217,7 @@ class SlowDiskTest {
         Guest slow = disk();
         slow.submit(WRITE, 0, 3);
         slow.submit(FLUSH, 3, 4);
-        await(() -> slow.entered.get() == 3);
+        eventually(() -> assertTrue(slow.entered.get() == 3));
         expectNeighbourIsServed();
         slow.releaseFrom(0);
         slow.expectCompleted(4);
@@ -236,9 +230,9 @@ class SlowDiskTest {
         Guest slow = disk();
         slow.fullAt = 2;
         slow.submit(WRITE, 0, 8);
-        await(() -> slow.entered.get() == 8);
+        eventually(() -> assertTrue(slow.entered.get() == 8));
         slow.releaseFrom(0);
-        await(() -> slow.returned.get() == 7 && slow.entered.get() > 9);
+        eventually(() -> assertTrue(slow.returned.get() == 7 && slow.entered.get() > 9));
         assertEquals(2, slow.queue.used());
         MmioTransport transport = slow.driver.transport();
         if (restores) {
@@ -265,10 +259,10 @@ class SlowDiskTest {
         cd.queue.offerHead(0);
         cd.queue.offerHead(0);
         cd.queue.kick();
-        await(() -> cd.entered.get() == 1);
+        eventually(() -> assertTrue(cd.entered.get() == 1));
         expectNeighbourIsServed();
         cd.releaseFrom(0);
-        await(() -> cd.queue.used() == 3);
+        eventually(() -> assertTrue(cd.queue.used() == 3));
         cd.queue.take();
         assertEquals(108 + 2048, cd.queue.usedLength());
     }

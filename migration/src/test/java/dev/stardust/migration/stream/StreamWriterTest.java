@@ -1,5 +1,6 @@
 package dev.stardust.migration.stream;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
@@ -42,9 +43,7 @@ class StreamWriterTest {
             live.awaitTarget();
             CompletableFuture<Void> waiting =
                     CompletableFuture.runAsync(() -> live.send(FRAME_BYTES, (buffer, offset) -> {}));
-            while (node.budget().reserve(0) == 0) {
-                Thread.sleep(1);
-            }
+            eventually(() -> assertTrue(node.budget().reserve(0) != 0));
 
             StreamWriter last = new StreamWriter(sender);
             last.hurry(false);

@@ -1,5 +1,7 @@
 package dev.stardust.migration.worker;
 
+import static dev.stardust.testing.Eventually.await;
+
 import dev.stardust.hypervisor.machine.KvmMachine;
 import dev.stardust.migration.core.RoundStats;
 import dev.stardust.migration.worker.TestHost.Guest;
@@ -31,7 +33,7 @@ final class MigrationMeasurement {
         try (TestHost left = new TestHost(dir.resolve("left"), new byte[2 << 20]);
                 TestHost right = new TestHost(dir.resolve("right"), new byte[2 << 20])) {
             Guest guest = left.create(kernel, MEMORY_MIB, COMMAND_LINE, null);
-            TestHost.await(guest.machine().resume());
+            await(guest.machine().resume());
             for (int hop = 0; hop < Integer.parseInt(args[1]); hop++) {
                 Thread.sleep(3_000);
                 Guest next = (hop % 2 == 0 ? right : left).create(null, MEMORY_MIB, COMMAND_LINE, null);

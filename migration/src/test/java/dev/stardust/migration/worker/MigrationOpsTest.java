@@ -1,7 +1,7 @@
 package dev.stardust.migration.worker;
 
-import static dev.stardust.migration.worker.TestHost.LIMIT_S;
-import static dev.stardust.migration.worker.TestHost.await;
+import static dev.stardust.testing.Eventually.await;
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -33,9 +33,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
-import java.util.concurrent.Callable;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 import org.agrona.BufferUtil;
 import org.agrona.concurrent.UnsafeBuffer;
 import org.junit.jupiter.api.AfterAll;
@@ -162,7 +160,7 @@ class MigrationOpsTest {
         why = assertThrows(WorkerException.class, () -> failed.ask(MigrationOps.RECEIVE_HOLD, NOTHING));
         assertTrue(why.getMessage().contains("went away before the end"), why.getMessage());
         guest.ask(MigrationOps.SEND_STOP, NOTHING);
-        until("no thread is left", () -> guest.migrationThreads().isEmpty());
+        eventually("no thread is left", () -> guest.migrationThreads().isEmpty());
         failed.destroy();
 
         beatsAfter(guest, guest.beats().size() + 4);
@@ -206,7 +204,7 @@ class MigrationOpsTest {
         guest.ask(MigrationOps.SEND_FINAL, NOTHING);
 
         assertTrue(isHandedOver(target, MigrationOps.RECEIVE_HOLD));
-        until(
+        eventually(
                 "a flush waits",
                 () -> await(target.machine().status()).reason().contains("its migration to be committed"));
         assertEquals(Phase.RUNNING, await(target.machine().status()).phase());
@@ -216,7 +214,9 @@ class MigrationOpsTest {
         }
 
         target.ask(MigrationOps.RECEIVE_SETTLE, NOTHING);
-        until("no flush waits", () -> await(target.machine().status()).reason().isEmpty());
+        eventually(
+                "no flush waits",
+                () -> await(target.machine().status()).reason().isEmpty());
         beatsAfter(target, target.beats().size() + 4);
         soundAndContiguous(target);
     }
@@ -250,7 +250,7 @@ class MigrationOpsTest {
         assertTrue(round.toCompletableFuture().isDone());
         again.destroy();
         for (Guest one : List.of(guest, target)) {
-            until("no thread is left", () -> one.migrationThreads().isEmpty());
+            eventually("no thread is left", () -> one.migrationThreads().isEmpty());
         }
     }
 
@@ -432,14 +432,6 @@ class MigrationOpsTest {
     }
 
     private static void beatsAfter(Guest guest, int atLeast) throws Exception {
-        until("heartbeat " + atLeast, () -> guest.beats().size() >= atLeast);
-    }
-
-    private static void until(String what, Callable<Boolean> holds) throws Exception {
-        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(LIMIT_S);
-        while (!holds.call()) {
-            assertTrue(System.nanoTime() < end, what + " was awaited for " + LIMIT_S + " s");
-            Thread.sleep(20);
-        }
+        eventually("heartbeat " + atLeast, () -> guest.beats().size() >= atLeast);
     }
 }

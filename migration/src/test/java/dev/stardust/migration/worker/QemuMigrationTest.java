@@ -1,7 +1,7 @@
 package dev.stardust.migration.worker;
 
-import static dev.stardust.migration.worker.TestHost.LIMIT_S;
-import static dev.stardust.migration.worker.TestHost.await;
+import static dev.stardust.testing.Eventually.await;
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -21,7 +21,6 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -182,10 +181,6 @@ class QemuMigrationTest {
     }
 
     private static void awaitText(Guest guest, String text) throws Exception {
-        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(LIMIT_S);
-        while (!guest.text().contains(text)) {
-            assertTrue(System.nanoTime() < end, () -> "'" + text + "' was awaited for " + LIMIT_S + " s");
-            Thread.sleep(20);
-        }
+        eventually(() -> assertTrue(guest.text().contains(text), text));
     }
 }

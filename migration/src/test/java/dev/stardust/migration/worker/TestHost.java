@@ -1,5 +1,7 @@
 package dev.stardust.migration.worker;
 
+import static dev.stardust.testing.Eventually.await;
+
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.manifest.ImageImporter;
 import dev.stardust.chunk.manifest.ImportResult;
@@ -29,7 +31,6 @@ import java.nio.file.StandardCopyOption;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
@@ -220,15 +221,5 @@ final class TestHost implements AutoCloseable {
                 .join();
         workers.close();
         driver.close();
-    }
-
-    static <T> T await(CompletionStage<T> stage) throws Exception {
-        try {
-            return stage.toCompletableFuture()
-                    .orTimeout(LIMIT_S, TimeUnit.SECONDS)
-                    .join();
-        } catch (CompletionException e) {
-            throw e.getCause() instanceof Exception cause ? cause : e;
-        }
     }
 }

@@ -1,5 +1,6 @@
 package dev.stardust.ops.api;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -73,8 +74,8 @@ class EventStreamWriterTest {
             assertEquals("412", status("/events/stream"));
             assertEquals("200", status("/jobs"));
             clients.get(0).close();
-            LocalCluster.await("a stream is accepted again", 60_000, () -> status("/events/stream")
-                    .equals("200"));
+            eventually(
+                    "a stream is accepted again", () -> status("/events/stream").equals("200"));
             assertTrue(server.listening());
         } finally {
             for (Socket client : clients) {

@@ -1,11 +1,11 @@
 package dev.stardust.ops.copy;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.vm.agent.ArchiveEntry;
 import dev.stardust.vm.agent.ArchiveRecord;
 import java.io.ByteArrayInputStream;
@@ -103,9 +103,9 @@ class CopyTest {
             agent.input().write(record.encode());
         }
         agent.input().flush();
-        LocalCluster.await("the first file is there", 20_000, () -> Files.exists(to.resolve("a")));
+        eventually("the first file is there", () -> Files.exists(to.resolve("a")));
         agent.close();
-        LocalCluster.await("all is gone", 20_000, () -> !Files.exists(to));
+        eventually("all is gone", () -> !Files.exists(to));
     }
 
     @Test

@@ -1,5 +1,7 @@
 package dev.stardust.ops.node;
 
+import static dev.stardust.testing.Eventually.await;
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
@@ -9,9 +11,8 @@ import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Vms;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -20,7 +21,6 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("kvm")
 @Tag("soak")
 class DeviceFaultsTest {
-    private static final int LIMIT_S = 240;
 
     @TempDir
     Path data;
@@ -35,20 +35,14 @@ class DeviceFaultsTest {
             vm.put("name", "attacker").put("memory", "32MiB").put("args", "attack_steps=300 disk_read=0");
             vm.put("rng", true).put("balloon", true).put("vsock", true);
             await(node.ask(Vms.RUN, vm));
-            long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(LIMIT_S);
             Path log = data.resolve("vms/attacker/serial.log");
-            while (!Files.readString(log).contains("attack over")) {
-                assertTrue(System.nanoTime() < end, "the attack is not over");
-                Thread.sleep(20);
-            }
+            eventually(
+                    Duration.ofMinutes(4),
+                    () -> assertTrue(Files.readString(log).contains("attack over")));
             List<Vms.Device> shown = List.of(await(node.ask(Vms.DEVICES, null, "vm", "attacker")));
             assertTrue(shown.stream().mapToLong(Vms.Device::faults).sum() > 0, shown::toString);
             assertTrue(shown.stream().anyMatch(device -> device.name().equals("vsock")), shown::toString);
             assertTrue(Files.exists(log.resolveSibling("vsock.sock")));
         }
-    }
-
-    private static <T> T await(CompletionStage<T> stage) throws Exception {
-        return stage.toCompletableFuture().get(LIMIT_S, TimeUnit.SECONDS);
     }
 }

@@ -1,5 +1,6 @@
 package dev.stardust.ops.node;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -119,7 +120,7 @@ class DiskGrowthTest {
     private static String deployWithWrites(String vm) throws Exception {
         deploy(file(vm, "", 1, 1).replace("disk_kibs=0", "disk_kibs=256 disk_ws_mib=1"));
         String image = checksum(vm, 1);
-        LocalCluster.await("the guest has written", 1_000 * LIMIT_S, () -> GuestLog.read(serialLog(vm))
+        eventually("the guest has written", () -> GuestLog.read(serialLog(vm))
                 .last()
                 .filter(beat -> beat.diskChecked() > 0)
                 .isPresent());
@@ -161,10 +162,7 @@ class DiskGrowthTest {
 
     /** Waits for the checksum of the VM's boot with that number, counted from 1. */
     private static String checksum(String vm, int boot) {
-        LocalCluster.await(
-                "boot " + boot + " has read its disk",
-                1_000 * LIMIT_S,
-                () -> checksums(vm).size() >= boot);
+        eventually("boot " + boot + " has read its disk", () -> checksums(vm).size() >= boot);
         return checksums(vm).get(boot - 1);
     }
 

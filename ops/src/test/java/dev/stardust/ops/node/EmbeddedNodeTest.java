@@ -1,5 +1,6 @@
 package dev.stardust.ops.node;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
@@ -184,9 +185,8 @@ class EmbeddedNodeTest {
         assertEquals(List.of("lost-1 incomplete voter " + api), incompleteHosts());
 
         write(Kind.SETTINGS.put("voter-after", "1"));
-        LocalCluster.await(
+        eventually(
                 "its vote is gone",
-                1_000 * LIMIT_S,
                 () -> one.service().member().registry().voters().size() == 2);
         write(Kind.SETTINGS.delete("voter-after"));
         assertEquals(List.of(), incompleteHosts());
@@ -213,8 +213,7 @@ class EmbeddedNodeTest {
         await(one.ask(Vms.RUN, vm("twin", IDLE)));
         removeVm("twin");
         await(two.ask(Vms.RUN, vm("twin", IDLE)));
-        LocalCluster.await(
-                "both have run", 1_000 * LIMIT_S, () -> twinEvents("running").size() == 2);
+        eventually("both have run", () -> twinEvents("running").size() == 2);
         assertEquals(List.of(true, false), twinEvents("running"));
         assertEquals(List.of(true, false), twinEvents("run VM twin"));
         assertEquals(List.of(true), twinEvents("remove VM twin"));
@@ -365,10 +364,7 @@ class EmbeddedNodeTest {
         EmbeddedNode stopping = two;
         two = null;
         stopping.close();
-        LocalCluster.await(
-                "its lease has ended",
-                1_000 * LIMIT_S,
-                () -> !one.catalog().now().living().contains(host));
+        eventually("its lease has ended", () -> !one.catalog().now().living().contains(host));
         assertEquals(Optional.of(false), one.catalog().now().find(Kind.FENCED, host));
     }
 
@@ -410,11 +406,7 @@ class EmbeddedNodeTest {
     }
 
     private static List<Heartbeat> beatsAfter(String node, int atLeast) throws InterruptedException {
-        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(LIMIT_S);
-        while (beats(node).size() < atLeast) {
-            assertTrue(System.nanoTime() < end, "heartbeat " + atLeast + " on node " + node);
-            Thread.sleep(20);
-        }
+        eventually(() -> assertTrue(beats(node).size() >= atLeast, "heartbeat " + atLeast + " on node " + node));
         return beats(node);
     }
 

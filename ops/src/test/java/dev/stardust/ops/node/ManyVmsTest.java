@@ -1,5 +1,6 @@
 package dev.stardust.ops.node;
 
+import static dev.stardust.testing.Eventually.await;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -20,7 +21,6 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -87,9 +87,5 @@ class ManyVmsTest {
             await(node.ask(Vms.LIST, null));
             System.out.printf("listing %d VMs took %.1f ms%n", VMS, (System.nanoTime() - beginNs) / 1e6);
         }
-    }
-
-    private static <T> T await(CompletionStage<T> stage) throws Exception {
-        return stage.toCompletableFuture().get(LIMIT_S, TimeUnit.SECONDS);
     }
 }

@@ -1,5 +1,6 @@
 package dev.stardust.ops.node;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -101,9 +102,8 @@ class RouteRightsTest {
         stubs.start("127.0.0.1", port);
         real = new ApiServer(node.service().routes(), node.service().door());
         real.start("127.0.0.1", port + 1);
-        LocalCluster.await(
+        eventually(
                 "the token has expired",
-                60_000,
                 () -> send(port, "GET", "/vms", null, TOKENS.get("expired")).statusCode() == UNAUTHORIZED);
     }
 
@@ -314,8 +314,10 @@ class RouteRightsTest {
         send(port + 1, "DELETE", "/tokens/brief", null, TOKENS.get("brief"));
         send(port + 1, "DELETE", "/tokens/brief", null, TOKENS.get("administrator"));
 
+        send(port + 1, "DELETE", "/tokens/later", null, TOKENS.get("administrator"));
+
         try (InputStream in = stream.body()) {
-            assertFalse(new String(in.readAllBytes(), StandardCharsets.UTF_8).contains("revoke token brief"));
+            assertFalse(new String(in.readAllBytes(), StandardCharsets.UTF_8).contains("revoke token later"));
         }
         assertEquals(
                 List.of("brief mallory refused", "administrator mallory accepted"),

@@ -1,5 +1,6 @@
 package dev.stardust.scheduler.actor;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -11,8 +12,6 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.MemoryLeader;
 import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.cluster.retry.Retry;
-import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.scheduler.TestCluster;
 import dev.stardust.scheduler.deploy.DiskResize;
 import dev.stardust.vm.actor.HostActor;
@@ -31,6 +30,7 @@ import dev.stardust.vm.catalog.RolloutEntry;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.DeploymentSpec;
 import dev.stardust.vm.spec.Update;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -41,7 +41,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -54,11 +53,11 @@ import org.junit.jupiter.api.Test;
 
 /** Deploys that fit neither in a transaction nor in a message, through the real scheduler on fake hosts. */
 class LargeDeployTest {
+    private static final Duration LIMIT = Duration.ofMinutes(10);
     private static final int FRAME_BYTES = 256 << 10;
     private static final int GROUPS = 10;
     private static final String ROLLING = "update: {maxUnavailable: 100, healthyS: 0}";
     private static final int BAD_MIB = 48;
-    private static final long DEADLINE_S = 600;
 
     private final FakeHosts fake = new FakeHosts();
     private final List<String> hostIds = IntStream.range(0, 100)
@@ -102,7 +101,7 @@ class LargeDeployTest {
 
     /** Waits until the leader has died, and starts the next one. */
     private void electNext(Predicate<RegistryState> dies) throws InterruptedException {
-        until("the leader dies", () -> store.leaderTerm().isEmpty());
+        eventually(LIMIT, "the leader dies", () -> store.leaderTerm().isEmpty());
         fake.stop(scheduler);
         elect(store.now(), dies);
     }
@@ -147,14 +146,6 @@ class LargeDeployTest {
         return VmReply.done(spec.name());
     }
 
-    private static void until(String what, BooleanSupplier condition) throws InterruptedException {
-        Retry retry = RetryPolicy.everyMs(20).withinSeconds(DEADLINE_S).start();
-        while (!condition.getAsBoolean()) {
-            assertTrue(retry.failed(), what);
-            Thread.sleep(20);
-        }
-    }
-
     private CompletableFuture<Leader.Decision> deploy(String update, int memoryMib) {
         String text = "name: d\nnetwork: n\n" + update + "\nvms:\n"
                 + IntStream.range(0, GROUPS)
@@ -179,7 +170,7 @@ class LargeDeployTest {
     }
 
     private void awaitNoRollout() throws InterruptedException {
-        until("the rollout and its steps are deleted", () -> {
+        eventually(LIMIT, "the rollout and its steps are deleted", () -> {
             Picture now = catalog.now();
             return now.all(Kind.ROLLOUTS).isEmpty()
                     && now.all(Kind.ROLLOUT_STEPS).isEmpty();
@@ -217,7 +208,7 @@ class LargeDeployTest {
         deployUntil(state -> rollout().isPresent(), "", 32);
         assertEquals(Map.of(), catalog.now().vms());
         electNext(state -> state.get(Kind.VMS.key("g0-1")).isPresent());
-        until("the first VMs are written", () -> store.leaderTerm().isEmpty());
+        eventually(LIMIT, "the first VMs are written", () -> store.leaderTerm().isEmpty());
         assertTrue(catalog.now().vms().size() < count);
         assertThrows(ClusterException.class, () -> LargeRollout.requireAllWritten(catalog.now()));
         electNext(state -> false);

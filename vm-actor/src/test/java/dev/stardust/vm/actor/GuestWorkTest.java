@@ -1,5 +1,7 @@
 package dev.stardust.vm.actor;
 
+import static dev.stardust.testing.Eventually.await;
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -42,7 +44,6 @@ import org.junit.jupiter.api.io.TempDir;
  */
 @Timeout(60)
 class GuestWorkTest {
-    private static final long LIMIT_S = 20;
     private static final long WAIT_MS = 20_000;
     private static final int PART = 64 << 10;
     private static final int SIGCONT = 18;
@@ -77,7 +78,7 @@ class GuestWorkTest {
                 .redirectOutput(data.resolve("agent.log").toFile())
                 .start();
         guests = newHost();
-        GuestAgentsTest.until("the agent listens", () -> ListeningSockets.has(socket));
+        eventually("the agent listens", () -> ListeningSockets.has(socket));
         guests.agents().vmRunning("web", spec, GuestAddresses.NONE);
     }
 
@@ -96,10 +97,6 @@ class GuestWorkTest {
     @AfterAll
     static void forget() {
         program = null;
-    }
-
-    private static <T> T await(CompletionStage<T> stage) throws Exception {
-        return stage.toCompletableFuture().get(LIMIT_S, TimeUnit.SECONDS);
     }
 
     private static GuestOrder order(boolean input, int columns, String... command) {
@@ -145,13 +142,13 @@ class GuestWorkTest {
     void resizesTerminalAndInterruptsOnControlC() throws Exception {
         begin("t", order(true, 91, "sh", "-c", "stty size; read x; stty size; exec sleep 100"));
         StringBuilder said = new StringBuilder();
-        GuestAgentsTest.until(
+        eventually(
                 "its size",
                 () -> said.append(new String(fetch("t").data(), StandardCharsets.UTF_8))
                                 .indexOf("24 91")
                         >= 0);
         await(guests.sendInput("web", "t", new GuestInput(new byte[] {'\n'}, false, 0, 120, 40, false)));
-        GuestAgentsTest.until(
+        eventually(
                 "its new size",
                 () -> said.append(new String(fetch("t").data(), StandardCharsets.UTF_8))
                                 .indexOf("40 120")
@@ -163,7 +160,7 @@ class GuestWorkTest {
     @Test
     void reportsSignalInExitCode() throws Exception {
         begin("s", order(false, 0, "sleep", "1000"));
-        GuestAgentsTest.until("it runs", () -> fetch("s").started());
+        eventually("it runs", () -> fetch("s").started());
         put("s", "", false, 15);
         all("s", 143);
     }
@@ -217,7 +214,7 @@ class GuestWorkTest {
         migrate();
         begin("s", order(false, 0, "sh", "-c", "echo $$; exec sleep 1000"));
         StringBuilder said = new StringBuilder();
-        GuestAgentsTest.until(
+        eventually(
                 "it runs",
                 () -> said.append(new String(fetch("s").data(), StandardCharsets.UTF_8))
                                 .indexOf("\n")
@@ -226,8 +223,8 @@ class GuestWorkTest {
         assertTrue(ProcessHandle.of(pid).isPresent());
         assertTrue(runs(migrated));
         aheadMs.set(61_000);
-        GuestAgentsTest.until("the migrated command is killed", () -> !runs(migrated));
-        GuestAgentsTest.until("it is gone", () -> ProcessHandle.of(pid).isEmpty());
+        eventually("the migrated command is killed", () -> !runs(migrated));
+        eventually("it is gone", () -> ProcessHandle.of(pid).isEmpty());
         assertTrue(fetch("s").error().contains("no session"));
     }
 
@@ -245,11 +242,10 @@ class GuestWorkTest {
                             GuestAgentsTest.spec(
                                     new Workload(List.of("work"), Map.of(), null, null, Map.of(), false, true, null)),
                             GuestAddresses.NONE);
-            GuestAgentsTest.until(
-                    "it runs", () -> await(guests.fetchOutput("job", "s")).started());
+            eventually("it runs", () -> await(guests.fetchOutput("job", "s")).started());
             await(guests.sendInput(
                     "job", "s", new GuestInput("in".getBytes(StandardCharsets.UTF_8), false, 0, 0, 0, false)));
-            GuestAgentsTest.until("it reads", () -> fake.typed().equals("in"));
+            eventually("it reads", () -> fake.typed().equals("in"));
             fake.write("out");
             fake.end(5);
             CompletionStage<Void> seenOff = guests.exitDelivered("job");
@@ -284,13 +280,12 @@ class GuestWorkTest {
     }
 
     private void awaitResumed() throws Exception {
-        GuestAgentsTest.until(
-                "the sessions have resumed", () -> !guests.migrations().isMoving("web"));
+        eventually("the sessions have resumed", () -> !guests.migrations().isMoving("web"));
     }
 
     private String line(String id) throws Exception {
         StringBuilder text = new StringBuilder();
-        GuestAgentsTest.until(
+        eventually(
                 "the command prints a line",
                 () -> text.append(new String(fetch(id).data(), StandardCharsets.UTF_8))
                                 .indexOf("\n")
@@ -363,7 +358,7 @@ class GuestWorkTest {
         begin("s", order(true, 0, "sh", "-c", "echo $$; read x; echo $x; kill -TERM $$"));
         String pid = line("s");
         put("s", "last\n", false, 0);
-        GuestAgentsTest.until("the command has exited", () -> !runs(pid));
+        eventually("the command has exited", () -> !runs(pid));
         migrate();
         await(guests.migrations().park("web"));
         arrive();
@@ -385,7 +380,7 @@ class GuestWorkTest {
         assertFalse(fetch("s").moving());
         arrive();
         awaitResumed();
-        GuestAgentsTest.until("the session accepts input", () -> fetch("s").started());
+        eventually("the session accepts input", () -> fetch("s").started());
         put("s", "accepted", true, 0);
         assertEquals("accepted", all("s", 0));
     }
@@ -397,9 +392,9 @@ class GuestWorkTest {
         await(guests.migrations().park("web"));
         guests.migrations().settled("web");
         awaitResumed();
-        GuestAgentsTest.until("the session has resumed", () -> fetch("s").started());
+        eventually("the session has resumed", () -> fetch("s").started());
         guests.agents().vmStopped("web", "restored");
-        GuestAgentsTest.until("the command is killed", () -> !runs(pid));
+        eventually("the command is killed", () -> !runs(pid));
         assertTrue(fetch("s").error().contains("connection to the guest agent was closed"));
     }
 
@@ -414,7 +409,7 @@ class GuestWorkTest {
         String pid = line("s");
         await(guests.migrations().park("web"));
         Files.createFile(gate);
-        GuestAgentsTest.until("the command has exited", () -> !runs(pid));
+        eventually("the command has exited", () -> !runs(pid));
         arrive();
         CompletionStage<Void> delivered = guests.exitDelivered("web");
         awaitResumed();
@@ -430,7 +425,7 @@ class GuestWorkTest {
             Workload work = new Workload(List.of("work"), Map.of(), null, null, Map.of(), false, true, null);
             guests.agents().vmRunning("job", GuestAgentsTest.spec(work), GuestAddresses.NONE);
             guests.openSession("job", "s", order(false, 0), WAIT_MS);
-            GuestAgentsTest.until("the client is attached", () -> await(guests.fetchOutput("job", "s"))
+            eventually("the client is attached", () -> await(guests.fetchOutput("job", "s"))
                     .started());
             await(guests.migrations().park("job"));
             older.hangUp();

@@ -1,5 +1,6 @@
 package dev.stardust.vm.agent;
 
+import static dev.stardust.testing.Eventually.await;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -152,10 +153,6 @@ final class AgentCallFormatTest {
             expect(sent, 5, 3, call);
             assertEquals(List.of(new WalRefusal("/d", 1, 7)), reported, "a repeated refusal is reported once");
         }
-    }
-
-    private static <T> T await(CompletionStage<T> stage) throws Exception {
-        return stage.toCompletableFuture().get();
     }
 
     private static void expect(AgentFrame.Reader sent, int type, int stream, String payload) throws IOException {

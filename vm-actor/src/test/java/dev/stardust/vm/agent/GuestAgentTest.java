@@ -1,5 +1,7 @@
 package dev.stardust.vm.agent;
 
+import static dev.stardust.testing.Eventually.await;
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
@@ -19,9 +21,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.SortedMap;
-import java.util.concurrent.Callable;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
@@ -34,7 +33,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests the real guest agent as a host process, using only operations that do not change the host. */
 final class GuestAgentTest {
-    private static final long LIMIT_S = 30;
 
     @TempDir
     static Path built;
@@ -69,25 +67,6 @@ final class GuestAgentTest {
     void end() throws Exception {
         agent.close();
         process.close();
-    }
-
-    private static <T> T await(CompletionStage<T> stage) throws Exception {
-        try {
-            return stage.toCompletableFuture().get(LIMIT_S, TimeUnit.SECONDS);
-        } catch (ExecutionException e) {
-            if (e.getCause() instanceof Exception cause) {
-                throw cause;
-            }
-            throw e;
-        }
-    }
-
-    private static void until(String what, Callable<Boolean> holds) throws Exception {
-        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(LIMIT_S);
-        while (!holds.call()) {
-            assertTrue(System.nanoTime() < end, what);
-            Thread.sleep(5);
-        }
     }
 
     private Execution started(GuestCommand command, Collected collected) throws Exception {
@@ -150,7 +129,7 @@ final class GuestAgentTest {
                         size,
                         true),
                 said);
-        until("the terminal's size is told", () -> said.text().contains("33 91"));
+        eventually("the terminal's size is told", () -> said.text().contains("33 91"));
         shell.resize(new GuestCommand.TerminalSize(120, 40));
         await(shell.write("typed\n".getBytes(StandardCharsets.UTF_8)));
         assertEquals(0, await(shell.exit()).code());
@@ -170,7 +149,7 @@ final class GuestAgentTest {
                         new GuestCommand.TerminalSize(80, 24),
                         true),
                 said);
-        until("it runs", () -> said.text().contains("up"));
+        eventually("it runs", () -> said.text().contains("up"));
         await(sleep.write(new byte[] {3}));
         assertEquals(new ExitStatus(130, 2), await(sleep.exit()));
     }
@@ -179,11 +158,11 @@ final class GuestAgentTest {
     void signalsReachTheCommandAndItsChildren() throws Exception {
         Collected said = new Collected(true);
         Execution shell = started(GuestCommand.of("sh", "-c", "sleep 1000 & echo $!; wait"), said);
-        until("its child is told", () -> said.text().endsWith("\n"));
+        eventually("its child is told", () -> said.text().endsWith("\n"));
         long child = Long.parseLong(said.text().strip());
         shell.signal(15);
         assertEquals(new ExitStatus(143, 15), await(shell.exit()));
-        until(
+        eventually(
                 "the child is gone",
                 () -> !ProcessHandle.of(child).map(ProcessHandle::isAlive).orElse(false));
     }
@@ -193,7 +172,7 @@ final class GuestAgentTest {
         Execution sleep = started(GuestCommand.of("sleep", "1000"), new Collected(true));
         sleep.kill();
         assertThrows(AgentException.class, () -> await(sleep.exit()));
-        until(
+        eventually(
                 "the process is gone",
                 () -> !ProcessHandle.of(sleep.pid()).map(ProcessHandle::isAlive).orElse(false));
     }
@@ -214,7 +193,8 @@ final class GuestAgentTest {
         }
         assertEquals(AgentConnection.WIDE_WINDOW_BYTES, stuck.length());
         endless.consumed(100_000);
-        until("it goes on by what was consumed", () -> stuck.length() == AgentConnection.WIDE_WINDOW_BYTES + 100_000);
+        eventually(
+                "it goes on by what was consumed", () -> stuck.length() == AgentConnection.WIDE_WINDOW_BYTES + 100_000);
         endless.kill();
     }
 
@@ -243,7 +223,7 @@ final class GuestAgentTest {
         Execution sleep = started(GuestCommand.of("sleep", "1000"), new Collected(true));
         agent.close();
         assertInstanceOf(AgentException.class, assertThrows(Exception.class, () -> await(sleep.exit())));
-        until(
+        eventually(
                 "the process is gone",
                 () -> !ProcessHandle.of(sleep.pid()).map(ProcessHandle::isAlive).orElse(false));
         agent = process.connect();

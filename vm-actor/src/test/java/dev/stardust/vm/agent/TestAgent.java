@@ -1,5 +1,8 @@
 package dev.stardust.vm.agent;
 
+import static dev.stardust.testing.Eventually.eventually;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
 import dev.stardust.hypervisor.libc.ListeningSockets;
 import java.io.IOException;
 import java.io.InputStream;
@@ -62,14 +65,10 @@ public final class TestAgent implements AutoCloseable {
                 .redirectOutput(folder.resolve("agent.log").toFile())
                 .redirectErrorStream(true);
         Process process = builder.start();
-        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(LIMIT_S);
-        while (!ListeningSockets.has(socket, process)) {
-            if (System.nanoTime() > end || !process.isAlive()) {
-                process.destroyForcibly();
-                throw new IOException("the agent does not listen: " + Files.readString(folder.resolve("agent.log")));
-            }
-            Thread.sleep(5);
-        }
+        eventually("the agent listens", () -> {
+            assertTrue(process.isAlive(), Files.readString(folder.resolve("agent.log")));
+            return ListeningSockets.has(socket, process);
+        });
         return new TestAgent(process, socket);
     }
 

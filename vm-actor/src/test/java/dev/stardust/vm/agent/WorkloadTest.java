@@ -1,5 +1,7 @@
 package dev.stardust.vm.agent;
 
+import static dev.stardust.testing.Eventually.await;
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -10,10 +12,6 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.Callable;
-import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -22,7 +20,6 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests how the real agent, as a host process, runs the guest's main command. */
 final class WorkloadTest {
-    private static final long LIMIT_S = 30;
     private static final int RING_BYTES = 64 << 10;
     private static final int ENODEV = 19;
     private static final int EINVAL = 22;
@@ -55,25 +52,6 @@ final class WorkloadTest {
         process.close();
     }
 
-    private static <T> T await(CompletionStage<T> stage) throws Exception {
-        try {
-            return stage.toCompletableFuture().get(LIMIT_S, TimeUnit.SECONDS);
-        } catch (ExecutionException e) {
-            if (e.getCause() instanceof Exception cause) {
-                throw cause;
-            }
-            throw e;
-        }
-    }
-
-    private static void until(String what, Callable<Boolean> holds) throws Exception {
-        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(LIMIT_S);
-        while (!holds.call()) {
-            assertTrue(System.nanoTime() < end, what);
-            Thread.sleep(5);
-        }
-    }
-
     private static GuestCommand shell(String script) {
         return GuestCommand.of("sh", "-c", script);
     }
@@ -83,7 +61,7 @@ final class WorkloadTest {
     }
 
     private void untilExited() throws Exception {
-        until("it has exited", () -> await(agent.workloadStatus()).state() == WorkloadStatus.State.EXITED);
+        eventually("it has exited", () -> await(agent.workloadStatus()).state() == WorkloadStatus.State.EXITED);
     }
 
     private String console() throws Exception {
@@ -126,14 +104,14 @@ final class WorkloadTest {
         Collected second = new Collected(true);
         Execution other = attach(second);
         await(other.write("typed\n".getBytes(StandardCharsets.US_ASCII)));
-        until("it is up", () -> first.text().endsWith("up\n"));
+        eventually("it is up", () -> first.text().endsWith("up\n"));
         other.kill(); // This only detaches.
         assertThrows(AgentException.class, () -> await(other.exit()));
         one.signal(15);
         assertEquals(new ExitStatus(9, 0), await(one.exit()));
         assertEquals("begun\ntyped\nup\ncaught\n", first.text());
         assertTrue(first.errorText().startsWith("wrong\n"), first.errorText()); // A shell may add "Terminated".
-        until(
+        eventually(
                 "the console has it",
                 () -> console().contains("caught\n") && console().contains("wrong\n"));
     }
@@ -160,11 +138,11 @@ final class WorkloadTest {
         Collected all = new Collected(true);
         Execution reader = attach(all);
         await(reader.write("go\n".getBytes(StandardCharsets.US_ASCII)));
-        until("it stands still", () -> slow.length() == AgentConnection.WINDOW_BYTES);
+        eventually("it stands still", () -> slow.length() == AgentConnection.WINDOW_BYTES);
         Thread.sleep(100);
         assertTrue(all.length() <= AgentConnection.WINDOW_BYTES + RING_BYTES, all.length() + " bytes");
         stuck.kill();
-        until("it goes on", () -> all.length() == 2_000_001);
+        eventually("it goes on", () -> all.length() == 2_000_001);
         reader.endInput();
         assertEquals(1, await(reader.exit()).code());
     }
@@ -181,7 +159,7 @@ final class WorkloadTest {
         await(agent.startWorkload(command, Map.of()));
         Collected said = new Collected(true);
         Execution attached = attach(said);
-        until("its size is told", () -> said.text().contains("33 91"));
+        eventually("its size is told", () -> said.text().contains("33 91"));
         attached.resize(new GuestCommand.TerminalSize(120, 40));
         await(attached.write("\n".getBytes(StandardCharsets.US_ASCII)));
         assertEquals(0, await(attached.exit()).code());

@@ -1,5 +1,6 @@
 package dev.stardust.vm.guest;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -27,7 +28,6 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
-import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
@@ -107,14 +107,6 @@ public class GuestAgentsTest {
         return new Workload(List.of("serve"), Map.of(), null, null, secrets, false, false, health);
     }
 
-    public static void until(String what, Callable<Boolean> holds) throws Exception {
-        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(LIMIT_S);
-        while (!holds.call()) {
-            assertTrue(System.nanoTime() < end, what);
-            Thread.sleep(5);
-        }
-    }
-
     private <T> T next(BlockingQueue<T> queue) throws InterruptedException {
         T next = queue.poll(LIMIT_S, TimeUnit.SECONDS);
         assertTrue(next != null, "nothing came");
@@ -128,7 +120,7 @@ public class GuestAgentsTest {
         Thread.sleep(300); // The guest boots.
         try (FakeAgent agent = new FakeAgent(folder.resolve(AgentConnector.PORT))) {
             assertEquals(new GuestView(true, ""), next(views));
-            until("it is followed", () -> agent.asked().contains("attach"));
+            eventually("it is followed", () -> agent.asked().contains("attach"));
             assertEquals(List.of("set time", "status", "start serve", "attach"), agent.asked());
             assertEquals(Map.of("key", "hidden"), agent.secrets());
             for (int i = 0; i < 100; i++) {
@@ -144,11 +136,11 @@ public class GuestAgentsTest {
         try (FakeAgent agent = new FakeAgent(folder.resolve(AgentConnector.PORT))) {
             guests.agents().vmRunning("web", spec(workload(Map.of(), null)), GuestAddresses.NONE);
             assertEquals(new GuestView(true, ""), next(views));
-            until("it is followed", () -> agent.asked().contains("attach"));
+            eventually("it is followed", () -> agent.asked().contains("attach"));
             agent.hangUp();
             assertEquals(new GuestView(false, ""), next(views));
             assertEquals(new GuestView(true, ""), next(views));
-            until("it is followed again", () -> agent.asked().lastIndexOf("attach") > 3);
+            eventually("it is followed again", () -> agent.asked().lastIndexOf("attach") > 3);
             assertEquals(
                     List.of("set time", "status", "start serve", "attach", "set time", "status", "attach"),
                     agent.asked());
@@ -253,7 +245,7 @@ public class GuestAgentsTest {
                 Thread there = pump(host, guest);
                 Thread back = pump(guest, host);
                 assertEquals(new GuestView(true, ""), next(views));
-                until("its clock is set", () -> agent.asked().contains("set time"));
+                eventually("its clock is set", () -> agent.asked().contains("set time"));
                 guests.agents().shutDown("web", null).toCompletableFuture().get(LIMIT_S, TimeUnit.SECONDS);
                 assertEquals(List.of("set time", "shut down"), agent.asked());
                 guests.agents().vmStopped("web", "stopped");

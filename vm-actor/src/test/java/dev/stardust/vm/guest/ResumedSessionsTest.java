@@ -1,5 +1,7 @@
 package dev.stardust.vm.guest;
 
+import static dev.stardust.testing.Eventually.await;
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -11,7 +13,6 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -53,7 +54,7 @@ class ResumedSessionsTest {
                 exitCode.complete(code);
             }
         });
-        GuestAgentsTest.until("the agent listens", () -> ListeningSockets.has(socket));
+        eventually("the agent listens", () -> ListeningSockets.has(socket));
         Workload main = new Workload(List.of("sleep", "1000"), Map.of(), null, null, Map.of(), false, false, null);
         guests.agents().vmRunning("web", GuestAgentsTest.spec(main), GuestAddresses.NONE);
     }
@@ -66,10 +67,6 @@ class ResumedSessionsTest {
         agent.onExit().join();
     }
 
-    private static <T> T await(CompletionStage<T> stage) throws Exception {
-        return stage.toCompletableFuture().get(WAIT_MS, TimeUnit.MILLISECONDS);
-    }
-
     private void attachAndPark(int count) throws Exception {
         GuestSessions sessions = guests.sessions();
         await(guests.agents().agent("web", true, WAIT_MS));
@@ -77,7 +74,7 @@ class ResumedSessionsTest {
             sessions.attach("web", "s" + i, WAIT_MS);
         }
         await(sessions.migrations().park("web"));
-        GuestAgentsTest.until("the sessions are parked", () -> !sessions.hasOpen("web"));
+        eventually("the sessions are parked", () -> !sessions.hasOpen("web"));
     }
 
     @Test

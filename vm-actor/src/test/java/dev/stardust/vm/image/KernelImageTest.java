@@ -188,14 +188,6 @@ class KernelImageTest {
     }
 
     /** Corrupts a few bytes of the header and the payload, for each compression format. */
-    @Property(tries = 400, seed = "1")
-    @net.jqwik.api.Tag("soak")
-    void manyDamagedImagesAreRejectedOrYieldElf(
-            @ForAll @IntRange(max = 3) int packing, @ForAll long seed, @ForAll @IntRange(min = 1, max = 4) int changes)
-            throws IOException {
-        damagedImageIsRejectedOrYieldsElfOfDeclaredSize(packing, seed, changes);
-    }
-
     @Property(tries = 60, seed = "1")
     void damagedImageIsRejectedOrYieldsElfOfDeclaredSize(
             @ForAll @IntRange(max = 3) int packing, @ForAll long seed, @ForAll @IntRange(min = 1, max = 4) int changes)

@@ -1,5 +1,6 @@
 package dev.stardust.vm.network;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -40,9 +41,7 @@ class CloneNetworkTest {
                     .inheritIO()
                     .start();
             try {
-                for (int i = 0; !ListeningSockets.has(socket, agent) && i < WAIT_S * 10; i++) {
-                    Thread.sleep(100);
-                }
+                eventually(() -> assertTrue(ListeningSockets.has(socket, agent)));
                 SocketChannel channel = SocketChannel.open(UnixDomainSocketAddress.of(socket));
                 try (GuestAgent spoken = GuestAgent.connect(channel, "clone", TimeUnit.SECONDS.toMillis(WAIT_S))
                         .toCompletableFuture()

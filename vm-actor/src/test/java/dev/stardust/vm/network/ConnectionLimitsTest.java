@@ -1,9 +1,9 @@
 package dev.stardust.vm.network;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.cluster.retry.RetryPolicy;
 import java.net.DatagramPacket;
 import java.net.DatagramSocket;
 import java.net.InetAddress;
@@ -82,8 +82,7 @@ class ConnectionLimitsTest {
             return null;
         });
         // Packets wait for ARP, which a bridge port drops until the kernel has noticed its carrier.
-        assertTrue(RetryPolicy.FAST.withinSeconds(30).await(() -> guest.run("ip -4 neigh")
-                .contains("lladdr")));
+        eventually("ARP has answered", () -> guest.run("ip -4 neigh").contains("lladdr"));
         return host.run("conntrack -L -s " + source)
                 .lines()
                 .filter(line -> line.startsWith("udp"))

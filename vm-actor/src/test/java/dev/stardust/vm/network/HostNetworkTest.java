@@ -1,5 +1,6 @@
 package dev.stardust.vm.network;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -21,7 +22,6 @@ import java.util.Set;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -58,9 +58,7 @@ class HostNetworkTest {
         outside.run("ip link set cable up");
         host.run("sysctl -q -w net.ipv4.ip_forward=0");
         // The kernel updates the link state asynchronously, and the comparison includes it.
-        for (int i = 0; i < 200 && !host.run("ip link show uplink").contains("LOWER_UP"); i++) {
-            LockSupport.parkNanos(50_000_000);
-        }
+        eventually(() -> assertTrue(host.run("ip link show uplink").contains("LOWER_UP")));
     }
 
     @AfterEach
@@ -331,10 +329,7 @@ class HostNetworkTest {
             accepted.setSoTimeout(TIMEOUT_MS);
             for (int i = 1; i <= 3; i++) {
                 host.run("nft flush ruleset");
-                for (int tries = 0; !host.run("nft list ruleset").contains("masquerade"); tries++) {
-                    assertTrue(tries < 500, "the rules are gone");
-                    Thread.sleep(10);
-                }
+                eventually(() -> assertTrue(host.run("nft list ruleset").contains("masquerade")));
                 caller.getOutputStream().write(i);
                 assertEquals(i, accepted.getInputStream().read());
             }

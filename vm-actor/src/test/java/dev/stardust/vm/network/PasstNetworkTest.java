@@ -1,5 +1,6 @@
 package dev.stardust.vm.network;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -213,10 +214,7 @@ class PasstNetworkTest {
         GuestNic nic = attach();
         assertTrue(runs(nic));
         new Guest(nic).close();
-        for (int i = 0; runs(nic); i++) {
-            assertTrue(i < 1000, "it goes on without its machine");
-            Thread.sleep(10);
-        }
+        eventually(() -> assertFalse(runs(nic), "passt outlives its machine"));
         assertEquals(nic, attach());
         assertTrue(runs(nic));
 

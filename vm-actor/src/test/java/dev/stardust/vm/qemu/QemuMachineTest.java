@@ -1,5 +1,6 @@
 package dev.stardust.vm.qemu;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -34,7 +35,6 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.BooleanSupplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -91,7 +91,7 @@ class QemuMachineTest {
     }
 
     private void awaitLog(String name, String text) throws Exception {
-        await(() -> log(name).contains(text), () -> "'" + text + "' in: " + log(name));
+        eventually(() -> assertTrue(log(name).contains(text), () -> "'" + text + "' in: " + log(name)));
     }
 
     private String log(String name) {
@@ -99,14 +99,6 @@ class QemuMachineTest {
             return Files.readString(dir.resolve(name).resolve("serial.log"));
         } catch (IOException e) {
             return "";
-        }
-    }
-
-    private static void await(BooleanSupplier until, java.util.function.Supplier<String> what) throws Exception {
-        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(60);
-        while (!until.getAsBoolean()) {
-            assertTrue(System.nanoTime() < end, what);
-            Thread.sleep(5);
         }
     }
 
@@ -151,7 +143,8 @@ class QemuMachineTest {
         long counter = checked(machine.memory());
         assertEquals(counter, machine.memory().getU32(COUNTER));
         done(machine.resume());
-        await(() -> machine.memory().getU32(COUNTER) > counter, () -> "the guest stands still at " + counter);
+        eventually(() ->
+                assertTrue(machine.memory().getU32(COUNTER) > counter, () -> "the guest stands still at " + counter));
         type("a", "x");
         awaitLog("a", "x\n");
     }
@@ -167,7 +160,7 @@ class QemuMachineTest {
         for (int round = 0; round < 3; round++) {
             dirty.clear();
             long before = from.memory().getU32(COUNTER);
-            await(() -> from.memory().getU32(COUNTER) > before, () -> "the guest stands still");
+            eventually(() -> assertTrue(from.memory().getU32(COUNTER) > before, () -> "the guest stands still"));
             from.collectDirty(dirty);
             assertTrue(dirty.get(COUNTER >> DirtyBitmap.PAGE_SHIFT), "round " + round);
             copy(dirty, from.memory(), to.memory());
@@ -182,12 +175,13 @@ class QemuMachineTest {
         assertEquals(Phase.PAUSED, to.statusNow().phase());
         assertEquals(counter, checked(to.memory()));
         done(to.resume());
-        await(() -> to.memory().getU32(COUNTER) > counter + 1000, () -> "the guest stands still there");
+        eventually(
+                () -> assertTrue(to.memory().getU32(COUNTER) > counter + 1000, () -> "the guest stands still there"));
         done(to.pause());
         checked(to.memory());
         // The source can still be resumed.
         done(from.resume());
-        await(() -> from.memory().getU32(COUNTER) > counter, () -> "the guest stands still here");
+        eventually(() -> assertTrue(from.memory().getU32(COUNTER) > counter, () -> "the guest stands still here"));
     }
 
     @ParameterizedTest
@@ -204,7 +198,8 @@ class QemuMachineTest {
         long counter = to.memory().getU32(COUNTER);
 
         to.restoreAndResume(state);
-        await(() -> to.memory().getU32(COUNTER) > counter + 1000, () -> "the guest does not count: " + log("to"));
+        eventually(() -> assertTrue(
+                to.memory().getU32(COUNTER) > counter + 1000, () -> "the guest does not count: " + log("to")));
     }
 
     @Test
@@ -297,12 +292,10 @@ class QemuMachineTest {
             copy(dirty, from.memory(), to.memory());
             dirty.clear();
             long before = from.memory().getU32(COUNTER);
-            await(
-                    () -> {
-                        from.collectDirty(dirty);
-                        return from.memory().getU32(COUNTER) > before;
-                    },
-                    () -> "the guest stands still");
+            eventually("the guest runs", () -> {
+                from.collectDirty(dirty);
+                return from.memory().getU32(COUNTER) > before;
+            });
             assertTrue(dirty.get(COUNTER >> DirtyBitmap.PAGE_SHIFT), "round " + round);
         }
         done(from.pause());
@@ -445,13 +438,11 @@ class QemuMachineTest {
 
     /** Pauses a clone and returns its counter, which is visible only while it is paused. */
     private static long pausedAfter(QemuMachine clone, long counter) throws Exception {
-        await(
-                () -> {
-                    done(clone.resume());
-                    done(clone.pause());
-                    return clone.memory().getU32(COUNTER) > counter;
-                },
-                () -> clone.name() + " stands still at " + counter);
+        eventually(clone.name() + " runs", () -> {
+            done(clone.resume());
+            done(clone.pause());
+            return clone.memory().getU32(COUNTER) > counter;
+        });
         return checked(clone.memory());
     }
 

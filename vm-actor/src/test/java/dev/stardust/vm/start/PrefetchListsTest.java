@@ -1,7 +1,9 @@
 package dev.stardust.vm.start;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.ImageImporter;
@@ -29,7 +31,6 @@ import java.util.Optional;
 import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ForkJoinPool;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -62,9 +63,7 @@ class PrefetchListsTest {
             reads.starts(ROOT);
             reads.read(ROOT, new int[] {70_000, 3});
             reads.read(ROOT, new int[] {3, 5});
-            while (kept().isEmpty()) {
-                TimeUnit.MILLISECONDS.sleep(5);
-            }
+            eventually(() -> assertFalse(kept().isEmpty()));
             assertArrayEquals(new int[] {70_000, 3, 5}, list(store));
         }
     }
@@ -87,9 +86,8 @@ class PrefetchListsTest {
             PrefetchLists reads = new PrefetchLists(registry, () -> ring, null, 300, ForkJoinPool.commonPool());
             reads.starts(image.root());
             reads.read(image.root(), new int[] {9, 70_000, 2});
-            while (state.get("first-reads/" + image.root()).isEmpty()) {
-                TimeUnit.MILLISECONDS.sleep(5);
-            }
+            eventually(
+                    () -> assertFalse(state.get("first-reads/" + image.root()).isEmpty()));
             List<ResolvedSpec.Disk> disks =
                     List.of(new ResolvedSpec.Disk(image.root().hex(), false, DiskLimit.NONE));
             reads.prefetch(new ResolvedSpec(

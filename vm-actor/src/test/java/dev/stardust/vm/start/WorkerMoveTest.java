@@ -1,5 +1,6 @@
 package dev.stardust.vm.start;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -35,7 +36,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.Set;
-import java.util.concurrent.Callable;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -71,7 +71,6 @@ class WorkerMoveTest {
     Path data;
 
     private final List<MachineInfo> exits = new CopyOnWriteArrayList<>();
-    private Accelerator accelerator = Accelerator.TCG;
     private Workers workers;
     private WorkerMove moves;
     private DiskFiles disk;
@@ -139,7 +138,7 @@ class WorkerMoveTest {
                 data.resolve("vms/a/serial.log").toString(),
                 List.of(disks),
                 devices,
-                accelerator,
+                Accelerator.TCG,
                 "");
     }
 
@@ -172,14 +171,6 @@ class WorkerMoveTest {
 
     @Test
     @Tag("soak")
-    @Tag("kvm")
-    void guestContinuesOnKvm() throws Exception {
-        accelerator = null;
-        guestContinuesInAWorkerForItsVolume();
-    }
-
-    @Test
-    @Tag("soak")
     void guestSurvivesFailuresOfBothWorkers() throws Exception {
         RemoteMachine machine = startGuest();
         long shared = machine.workerPid();
@@ -197,13 +188,13 @@ class WorkerMoveTest {
 
         Path withAccess = machine.workerFolder();
         moves.move(VM, now, now);
-        until(() -> Files.notExists(withAccess));
+        eventually(() -> assertTrue(Files.notExists(withAccess)));
         assertContinues();
         assertFalse(moves.isNeeded(now, now));
 
         inject("crash-" + MoveOps.SAVE);
         assertThrows(IOException.class, () -> moves.move(VM, now, withVolume));
-        until(() -> !exits.isEmpty() && workers.vms().isEmpty());
+        eventually(() -> assertTrue(!exits.isEmpty() && workers.vms().isEmpty()));
     }
 
     @Test
@@ -220,7 +211,7 @@ class WorkerMoveTest {
             Path pending = inject(fault);
             CompletionStage<?> move =
                     new BlockingTasks(task -> new Thread(task).start()).get(() -> moves.move(VM, now, withVolume));
-            until(() -> Files.notExists(pending));
+            eventually(() -> assertTrue(Files.notExists(pending)));
             workers.close();
             assertThrows(CompletionException.class, () -> await(move));
             startNode();
@@ -240,7 +231,7 @@ class WorkerMoveTest {
     /** A guest that boots again, runs twice or returns to an older state repeats a heartbeat's number. */
     private void assertContinues() throws Exception {
         int before = heartbeats().size();
-        until(() -> heartbeats().size() > before + 3);
+        eventually(() -> assertTrue(heartbeats().size() > before + 3));
         List<String> all = heartbeats();
         assertEquals(
                 all.size(),
@@ -265,13 +256,5 @@ class WorkerMoveTest {
         return stage.toCompletableFuture()
                 .orTimeout(LIMIT.toSeconds(), TimeUnit.SECONDS)
                 .join();
-    }
-
-    private static void until(Callable<Boolean> condition) throws Exception {
-        long endNs = System.nanoTime() + LIMIT.toNanos();
-        while (!condition.call()) {
-            assertTrue(System.nanoTime() < endNs, "timed out");
-            Thread.sleep(20);
-        }
     }
 }

@@ -1,6 +1,9 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.testing.Eventually.await;
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
@@ -24,8 +27,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.BlockingQueue;
-import java.util.concurrent.CompletionException;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
@@ -234,14 +235,8 @@ class ConfinedWorkerTest {
         HostKernel.assumeLandlock();
         await(machine(true, true).destroy());
         fromBase("other");
-        List<String> spares = List.of();
-        for (int look = 0; spares.isEmpty() && look < 20 * LIMIT_S; look++) {
-            Thread.sleep(50);
-            spares = Stream.of(data.resolve("workers").toFile().list())
-                    .filter(id -> Files.exists(
-                            SpareDirectory.of(data.resolve("workers").resolve(id))))
-                    .toList();
-        }
+        eventually(() -> assertFalse(spares().isEmpty()));
+        List<String> spares = spares();
         RemoteMachine machine = fromBase("a");
         assertEquals(spares, List.of(machine.workerId()));
         assertEquals("text", Files.readString(data.resolve("vms/a/mine")));
@@ -397,13 +392,10 @@ class ConfinedWorkerTest {
         }
     }
 
-    private static <T> T await(CompletionStage<T> stage) throws Exception {
-        try {
-            return stage.toCompletableFuture()
-                    .orTimeout(LIMIT_S, TimeUnit.SECONDS)
-                    .join();
-        } catch (CompletionException e) {
-            throw e.getCause() instanceof Exception cause ? cause : e;
-        }
+    private List<String> spares() {
+        return Stream.of(data.resolve("workers").toFile().list())
+                .filter(id ->
+                        Files.exists(SpareDirectory.of(data.resolve("workers").resolve(id))))
+                .toList();
     }
 }

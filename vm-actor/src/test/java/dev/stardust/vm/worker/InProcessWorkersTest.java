@@ -1,5 +1,6 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -12,7 +13,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.Callable;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
@@ -35,11 +35,11 @@ class InProcessWorkersTest {
             RemoteMachine machine = await(workers.create(guest(), false));
             await(machine.resume());
             assertEquals(ProcessHandle.current().pid(), machine.workerPid());
-            until("a heartbeat", () -> Files.readString(log()).contains("\nhb n=2 "));
+            eventually("a heartbeat", () -> Files.readString(log()).contains("\nhb n=2 "));
             assertTrue(hasVcpu());
         }
         assertFalse(hasVcpu(), "its vCPU still runs");
-        until("the node knows", () -> workers.machine("a").isEmpty());
+        eventually("the node knows", () -> workers.machine("a").isEmpty());
         workers.close();
     }
 
@@ -68,14 +68,6 @@ class InProcessWorkersTest {
 
     private Path log() {
         return data.resolve("serial.log");
-    }
-
-    private static void until(String what, Callable<Boolean> holds) throws Exception {
-        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(LIMIT_S);
-        while (!holds.call()) {
-            assertTrue(System.nanoTime() < end, what + " was awaited for " + LIMIT_S + " s");
-            Thread.sleep(20);
-        }
     }
 
     private static boolean hasVcpu() {

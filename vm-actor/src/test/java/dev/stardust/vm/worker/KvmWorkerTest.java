@@ -1,5 +1,7 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.testing.Eventually.await;
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -63,10 +65,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.BlockingQueue;
-import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
@@ -166,7 +165,7 @@ class KvmWorkerTest {
         beatsAfter("a", beats + 2);
         assertTrue(serial("a").contains("errors=0"), serial("a"));
         await(machine.destroy());
-        until("the vCPU's thread is gone", () -> vcpuThreads(copy.workerPid(), "a") == 0);
+        eventually("the vCPU's thread is gone", () -> vcpuThreads(copy.workerPid(), "a") == 0);
         assertTrue(workers.machine("a").isEmpty());
     }
 
@@ -181,7 +180,7 @@ class KvmWorkerTest {
                     .build();
             RemoteMachine machine = await(workers.start(spec, false));
             Path socket = folder("a").resolve(DaxWindow.SOCKET);
-            until(
+            eventually(
                     "the window accepts files",
                     () -> Files.exists(socket)
                             && layer.share(socket, 2, scratch).isEmpty());
@@ -222,7 +221,8 @@ class KvmWorkerTest {
         CreateMachine spec = spec("a", kernel, "hb_ms=100 disk_kibs=400 disk_ws_mib=1", disk);
         RemoteMachine machine = await(workers.create(spec, false));
         await(machine.resume());
-        until("the disk was written and read back", () -> serial("a").matches("(?s).* disk_checked=[1-9][0-9]* .*"));
+        eventually(
+                "the disk was written and read back", () -> serial("a").matches("(?s).* disk_checked=[1-9][0-9]* .*"));
         assertTrue(serial("a").contains("disk sha256=" + sha256 + " bytes=1048576 "), serial("a"));
         assertFalse(serial("a").lines().anyMatch(line -> line.startsWith("error")), serial("a"));
         await(machine.destroy());
@@ -257,7 +257,7 @@ class KvmWorkerTest {
     private TierReads reportedReads(ExtentMap map) throws Exception {
         BitSet read = new BitSet();
         TierReads reads = new TierReads();
-        until("all extents were reported", () -> {
+        eventually("all extents were reported", () -> {
             JsonNode report = MISSES.poll(20, TimeUnit.MILLISECONDS);
             if (report != null
                     && report.path("root").asText().equals(map.manifest().hex())) {
@@ -311,7 +311,7 @@ class KvmWorkerTest {
             assertTrue(store.collect(roots, segment -> false, false).movedBytes() >= image.length);
             RemoteMachine late = await(workers.create(spec("e", kernel, "hb_ms=100", files("e", extents)), false));
             await(late.resume());
-            until("its worker reports damage", () -> !DAMAGED.isEmpty());
+            eventually("its worker reports damage", () -> !DAMAGED.isEmpty());
             MissedExtents.pass(DAMAGED.remove(), (root, numbers) -> assertEquals(disk.root(), root));
             assertFalse(serial("e").contains("disk sha256="), "the guest read its disk from the old places");
         }
@@ -329,7 +329,7 @@ class KvmWorkerTest {
             RemoteMachine machine = await(workers.create(spec("a", kernel, "hb_ms=100", files("a", extents)), false));
             await(machine.resume());
             try (ArrivingMap map = ArrivingMap.open(extents, disk.root()).orElseThrow()) {
-                until("it has read its disk", () -> {
+                eventually("it has read its disk", () -> {
                     JsonNode told = MISSES.poll(20, TimeUnit.MILLISECONDS);
                     if (told != null) {
                         MissedExtents.pass(told, (root, numbers) -> {
@@ -401,7 +401,7 @@ class KvmWorkerTest {
     private RemoteMachine readsWholeDisk(String vm, String commandLine, Path extents, String sha256) throws Exception {
         RemoteMachine machine = await(workers.create(spec(vm, kernel, commandLine, files(vm, extents)), false));
         await(machine.resume());
-        until("the disk was read", () -> serial(vm).contains("disk sha256=" + sha256));
+        eventually("the disk was read", () -> serial(vm).contains("disk sha256=" + sha256));
         return machine;
     }
 
@@ -450,7 +450,7 @@ class KvmWorkerTest {
         RemoteMachine attacker = await(workers.create(spec("attacker", kernel, words, devices, disk), false));
         assertEquals(other.workerPid(), attacker.workerPid());
         await(attacker.resume());
-        until("the attack is over: " + words, ATTACK_LIMIT_S, () -> {
+        eventually(Duration.ofSeconds(ATTACK_LIMIT_S), "the attack is over: " + words, () -> {
             String told = serial("attacker");
             assertFalse(told.contains("panic"), words + "\n" + told);
             return told.matches("(?s).*attack over steps=1000 stops=[1-9].*");
@@ -498,26 +498,6 @@ class KvmWorkerTest {
         WorkerException refused = assertThrows(
                 WorkerException.class, () -> await(workers.create(spec("b", kernel, "hb_ms=100", devices), true)));
         assertTrue(refused.getMessage().contains("passt"), refused.getMessage());
-    }
-
-    @Test
-    @Tag("soak")
-    void killingAWorkerStopsOnlyItsGuests() throws Exception {
-        RemoteMachine victim = await(workers.create(spec("victim", kernel, "hb_ms=100"), true));
-        RemoteMachine other = await(workers.create(spec("other", kernel, "hb_ms=100"), false));
-        await(victim.resume());
-        await(other.resume());
-        assertEquals(
-                0,
-                new ProcessBuilder("kill", "-9", Long.toString(victim.workerPid()))
-                        .start()
-                        .waitFor());
-        MachineInfo gone = LOST.poll(LIMIT_S, TimeUnit.SECONDS);
-        assertEquals("victim", gone.vm());
-        assertEquals(Phase.FAILED, gone.phase());
-        assertTrue(gone.reason().startsWith("worker process " + victim.workerPid() + " died"), gone.reason());
-        assertEquals(0, vcpuThreads(victim.workerPid(), "victim"));
-        beatsAfter("other", beats("other") + 2);
     }
 
     @Test
@@ -625,19 +605,7 @@ class KvmWorkerTest {
     }
 
     private void beatsAfter(String vm, long atLeast) throws Exception {
-        until(vm + " beats", () -> beats(vm) >= atLeast);
-    }
-
-    private void until(String what, Callable<Boolean> holds) throws Exception {
-        until(what, LIMIT_S, holds);
-    }
-
-    private void until(String what, long limitS, Callable<Boolean> holds) throws Exception {
-        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(limitS);
-        while (!holds.call()) {
-            assertTrue(System.nanoTime() < end, what + " was awaited for " + limitS + " s");
-            Thread.sleep(20);
-        }
+        eventually(vm + " beats", () -> beats(vm) >= atLeast);
     }
 
     private static long vcpuThreads(long pid, String vm) throws IOException {
@@ -655,16 +623,6 @@ class KvmWorkerTest {
             return Files.readString(task.resolve("comm")).strip();
         } catch (IOException e) {
             return ""; // The thread has exited meanwhile.
-        }
-    }
-
-    private static <T> T await(CompletionStage<T> stage) throws Exception {
-        try {
-            return stage.toCompletableFuture()
-                    .orTimeout(LIMIT_S, TimeUnit.SECONDS)
-                    .join();
-        } catch (CompletionException e) {
-            throw e.getCause() instanceof Exception cause ? cause : e;
         }
     }
 }

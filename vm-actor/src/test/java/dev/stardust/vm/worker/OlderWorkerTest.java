@@ -1,5 +1,7 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.testing.Eventually.await;
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -17,8 +19,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
-import java.util.concurrent.CompletionException;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
@@ -48,10 +48,10 @@ class OlderWorkerTest {
                         folder.toString())
                 .inheritIO()
                 .start();
-        while (!Files.exists(folder.resolve(Protocol.SOCKET_NAME))) {
+        eventually("the worker listens", () -> {
             assertTrue(older.isAlive());
-            Thread.sleep(10);
-        }
+            return Files.exists(folder.resolve(Protocol.SOCKET_NAME));
+        });
         WorkerSettings settings = new WorkerSettings(
                 data.resolve("workers"),
                 "node-1",
@@ -121,15 +121,5 @@ class OlderWorkerTest {
         CreateMachine spec =
                 new CreateMachine("new", 1, 8, Cpus.ONE, Boot.of("/k", "x=1"), null, "/s", List.of(), Devices.NONE, "");
         assertNotEquals(older.pid(), await(workers.create(spec, false)).workerPid());
-    }
-
-    private static <T> T await(CompletionStage<T> stage) throws Exception {
-        try {
-            return stage.toCompletableFuture()
-                    .orTimeout(LIMIT_S, TimeUnit.SECONDS)
-                    .join();
-        } catch (CompletionException e) {
-            throw e.getCause() instanceof Exception cause ? cause : e;
-        }
     }
 }

@@ -1,5 +1,7 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.testing.Eventually.await;
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -29,10 +31,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.concurrent.BlockingQueue;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -115,18 +115,6 @@ class QemuWorkerTest {
         }
     }
 
-    private static <T> T await(CompletionStage<T> stage) throws Exception {
-        return stage.toCompletableFuture().get(LIMIT_S, TimeUnit.SECONDS);
-    }
-
-    private static void until(String what, BooleanSupplier holds) throws Exception {
-        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(LIMIT_S);
-        while (!holds.getAsBoolean()) {
-            assertTrue(System.nanoTime() < end, "not within " + LIMIT_S + " s: " + what);
-            Thread.sleep(20);
-        }
-    }
-
     /** Finds a VM's QEMU by its working directory, which is unique to this test. */
     private Stream<ProcessHandle> qemus(String vm) {
         Path folder = data.resolve("vms").resolve(vm);
@@ -151,7 +139,7 @@ class QemuWorkerTest {
         DiskFiles disk = new DiskFiles(
                 extents.toString(), folder.resolve("disk-0.delta").toString(), "disk0", false, DiskLimit.NONE);
         RemoteMachine machine = await(workers.start(spec("a", kernel, null, disk), true));
-        until("the guest is ready", () -> serial("a").contains("ready"));
+        eventually("the guest is ready", () -> serial("a").contains("ready"));
         assertEquals(Phase.RUNNING, await(machine.status()).phase());
         assertEquals("disk 0", await(machine.devices()).get(0).name());
         await(machine.pause());
@@ -163,14 +151,14 @@ class QemuWorkerTest {
     @Test
     void qemuDiesWithItsWorkerAndItsDeathIsReported() throws Exception {
         RemoteMachine killed = await(workers.start(spec("killed", kernel, null), true));
-        until("QEMU runs", () -> qemus("killed").count() == 1);
+        eventually("QEMU runs", () -> qemus("killed").count() == 1);
         ProcessHandle.of(killed.workerPid()).orElseThrow().destroyForcibly();
-        until("QEMU is gone with its worker", () -> qemus("killed").count() == 0);
+        eventually("QEMU is gone with its worker", () -> qemus("killed").count() == 0);
         assertEquals("killed", lost.poll(LIMIT_S, TimeUnit.SECONDS).vm());
 
         await(workers.start(spec("dies", kernel, null), true));
         qemus("dies").forEach(ProcessHandle::destroyForcibly);
-        until("its end is told", () -> changed.stream()
+        eventually("its end is told", () -> changed.stream()
                 .anyMatch(m -> m.vm().equals("dies")
                         && m.phase() == Phase.FAILED
                         && m.reason().equals("QEMU exited on signal 9")));
@@ -182,7 +170,7 @@ class QemuWorkerTest {
         RemoteMachine dies = await(workers.start(spec("dies", kernel, null), false));
         RemoteMachine lives = await(workers.start(spec("lives", kernel, null), false));
         assertEquals(dies.workerPid(), lives.workerPid());
-        until(
+        eventually(
                 "both guests are ready",
                 () -> serial("dies").contains("ready") && serial("lives").contains("ready"));
 
@@ -197,7 +185,7 @@ class QemuWorkerTest {
         assertTrue(host.workerBytes() > memory.get("worker.bytes"), host::toString);
 
         qemus("dies").forEach(ProcessHandle::destroyForcibly);
-        until("its end is told", () -> changed.stream()
+        eventually("its end is told", () -> changed.stream()
                 .anyMatch(m -> m.vm().equals("dies") && m.phase() == Phase.FAILED));
         assertEquals(Phase.RUNNING, await(lives.status()).phase());
         assertEquals(1, qemus("lives").count());
@@ -240,7 +228,7 @@ class QemuWorkerTest {
     @Tag("soak")
     void clonesStartFromABaseThatTheyCannotWrite() throws Exception {
         RemoteMachine first = await(workers.start(spec("first", kernel, null), true));
-        until("the guest is ready", () -> serial("first").contains("ready"));
+        eventually("the guest is ready", () -> serial("first").contains("ready"));
         assertRoundsMissNothing(first);
         MachineState state = await(first.saveState());
         Path out = data.resolve("vms").resolve("first").resolve("base");

@@ -1,5 +1,7 @@
 package dev.stardust.vm.worker;
 
+import static dev.stardust.testing.Eventually.await;
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
@@ -20,8 +22,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.BlockingQueue;
-import java.util.concurrent.CompletionException;
-import java.util.concurrent.CompletionStage;
 import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
@@ -68,10 +68,7 @@ class WorkersTest {
         assertEquals(Set.of("c"), names());
         assertThrows(MachineException.class, () -> await(a.status()));
         Path folder = data.resolve("workers").resolve(a.workerId());
-        for (int i = 0; Files.exists(folder) && i < LIMIT_S * 100; i++) {
-            Thread.sleep(10);
-        }
-        assertFalse(Files.exists(folder));
+        eventually(() -> assertFalse(Files.exists(folder)));
         assertEquals("a", create("a").name());
     }
 
@@ -269,10 +266,7 @@ class WorkersTest {
         workers = open(settings(50));
         RemoteMachine strict = await(workers.create(spec("s", 1, "x=1"), true));
         await(strict.destroy());
-        for (int i = 0; ProcessId.of(strict.workerPid()).isPresent(); i++) {
-            assertTrue(i < LIMIT_S * 100, "the worker is still there");
-            Thread.sleep(10);
-        }
+        eventually(() -> assertTrue(ProcessId.of(strict.workerPid()).isEmpty()));
         assertEquals(Set.of(), names());
     }
 
@@ -400,15 +394,5 @@ class WorkersTest {
         ProcessHandle process = ProcessHandle.of(pid).orElseThrow();
         process.destroyForcibly();
         process.onExit().get(LIMIT_S, TimeUnit.SECONDS);
-    }
-
-    private static <T> T await(CompletionStage<T> stage) throws Exception {
-        try {
-            return stage.toCompletableFuture()
-                    .orTimeout(LIMIT_S, TimeUnit.SECONDS)
-                    .join();
-        } catch (CompletionException e) {
-            throw e.getCause() instanceof Exception cause ? cause : e;
-        }
     }
 }

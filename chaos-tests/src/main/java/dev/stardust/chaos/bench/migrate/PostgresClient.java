@@ -9,7 +9,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 
 /** A minimal client for version 3.0 of PostgreSQL's protocol. The server must trust the user "postgres". */
-public final class PostgresClient {
+final class PostgresClient {
     private static final int VERSION_3_0 = 3 << 16;
 
     /** A data row starts with the number of columns and the length of the first. */
@@ -19,7 +19,7 @@ public final class PostgresClient {
     private final OutputStream out;
 
     /** Logs in. The caller closes the socket. */
-    public PostgresClient(Socket socket) throws IOException {
+    PostgresClient(Socket socket) throws IOException {
         in = new DataInputStream(new BufferedInputStream(socket.getInputStream()));
         out = socket.getOutputStream();
         byte[] user = "user\0postgres\0\0".getBytes(StandardCharsets.US_ASCII);
@@ -33,7 +33,7 @@ public final class PostgresClient {
     }
 
     /** Runs and commits statements that select one column. Returns the last row, or null if there is none. */
-    public String query(String sql) throws IOException {
+    String query(String sql) throws IOException {
         byte[] query = (sql + "\0").getBytes(StandardCharsets.US_ASCII);
         int length = Integer.BYTES + query.length;
         out.write(ByteBuffer.allocate(1 + length)

@@ -1,5 +1,6 @@
 package dev.stardust.cluster.security.keys;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -9,7 +10,6 @@ import static org.junit.jupiter.api.Assertions.assertThrowsExactly;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.registry.Eventually;
 import dev.stardust.cluster.registry.FakeRegistry;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RegistryException;
@@ -90,7 +90,7 @@ class ClusterKeyStoreTest {
     }
 
     private void awaitHolders(String... hosts) throws Exception {
-        Eventually.until("the hosts have the key", () -> KeyEntries.holders(registry.now())
+        eventually("the hosts have the key", () -> KeyEntries.holders(registry.now())
                 .equals(Set.of(hosts)));
     }
 
@@ -211,7 +211,7 @@ class ClusterKeyStoreTest {
         Files.setPosixFilePermissions(file("a"), PosixFilePermissions.fromString("rw-r--r--"));
         assertArrayEquals(KEY, store.unwrap(WRAPPED, "vm-1"));
         awaitHolders("a", "b");
-        Eventually.until("the file is private", () -> mode("a").equals("rw-------"));
+        eventually("the file is private", () -> mode("a").equals("rw-------"));
     }
 
     @Test
@@ -266,8 +266,7 @@ class ClusterKeyStoreTest {
         awaitHolders("a", "b");
         assertEquals(VERSION_1, Files.readString(file("a")));
         commit(KeyEntries.exported(ID));
-        Eventually.until(
-                "the key is wrapped", () -> new KeyFile(file("a")).lockedId().isPresent());
+        eventually("the key is wrapped", () -> new KeyFile(file("a")).lockedId().isPresent());
         assertArrayEquals(KEY, start("a").unwrap(WRAPPED, "vm-1"));
     }
 }

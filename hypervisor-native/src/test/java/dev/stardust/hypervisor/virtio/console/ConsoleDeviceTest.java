@@ -1,5 +1,6 @@
 package dev.stardust.hypervisor.virtio.console;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -187,9 +188,7 @@ class ConsoleDeviceTest {
             both.get(0).kick();
             try (SocketChannel client = SocketChannel.open(UnixDomainSocketAddress.of(socket))) {
                 client.write(ByteBuffer.wrap("date\n".getBytes(StandardCharsets.US_ASCII)));
-                while (both.get(0).used() == 0) {
-                    Thread.sleep(1);
-                }
+                eventually(() -> assertTrue(both.get(0).used() != 0));
                 assertEquals("date\n", guestText(DATA, 5));
                 memory.write(DATA, "today\n".getBytes(StandardCharsets.US_ASCII));
                 both.get(1).offer(DATA, 6, false);

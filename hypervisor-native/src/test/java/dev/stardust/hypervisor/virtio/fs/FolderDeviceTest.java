@@ -1,6 +1,8 @@
 package dev.stardust.hypervisor.virtio.fs;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -51,10 +53,10 @@ class FolderDeviceTest {
                 .redirectErrorStream(true)
                 .redirectOutput(folder.resolve("log").toFile())
                 .start();
-        while (!ListeningSockets.has(folder.resolve("sock"))) {
-            assertTrue(process.isAlive(), () -> log());
-            Thread.sleep(5);
-        }
+        eventually("the server listens", () -> {
+            assertTrue(process.isAlive(), this::log);
+            return ListeningSockets.has(folder.resolve("sock"));
+        });
         return process;
     }
 
@@ -158,9 +160,7 @@ class FolderDeviceTest {
             assertEquals(List.of(), guest.faults());
 
             program.destroyForcibly().waitFor();
-            while (guest.faults().isEmpty()) {
-                Thread.sleep(5);
-            }
+            eventually(() -> assertFalse(guest.faults().isEmpty()));
             assertTrue(
                     guest.faults().get(0).contains("the process that serves the host directory failed"),
                     guest.faults()::toString);

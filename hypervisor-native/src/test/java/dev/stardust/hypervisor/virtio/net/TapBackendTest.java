@@ -1,5 +1,6 @@
 package dev.stardust.hypervisor.virtio.net;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
@@ -25,7 +26,6 @@ class TapBackendTest {
     private static final long DATA = 0x1_0000;
     private static final int HEADER = NetBackend.HEADER_BYTES;
     private static final long VERSION_1 = 1L << 32;
-    private static final long DEADLINE_NS = 20_000_000_000L;
 
     private final NetNamespace namespace = new NetNamespace();
     private final QueueWorker worker = new QueueWorker("test-virtio-net");
@@ -71,10 +71,7 @@ class TapBackendTest {
 
         /** Waits for {@code count} frames and returns their buffers to the device. */
         List<byte[]> receive(int count) throws InterruptedException {
-            long start = System.nanoTime();
-            while (guest.usedIndex(NetDevice.RECEIVE) - taken < count && System.nanoTime() - start < DEADLINE_NS) {
-                Thread.sleep(1);
-            }
+            eventually(() -> assertTrue(guest.usedIndex(NetDevice.RECEIVE) - taken >= count));
             assertTrue(guest.usedIndex(NetDevice.RECEIVE) - taken >= count, "frames arrived");
             List<byte[]> frames = new ArrayList<>();
             for (int i = 0; i < count; i++) {

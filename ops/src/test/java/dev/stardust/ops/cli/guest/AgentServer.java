@@ -1,5 +1,7 @@
 package dev.stardust.ops.cli.guest;
 
+import static dev.stardust.testing.Eventually.eventually;
+
 import dev.stardust.hypervisor.libc.ListeningSockets;
 import dev.stardust.ops.api.ApiServer;
 import dev.stardust.ops.api.Call;
@@ -76,7 +78,7 @@ final class AgentServer implements AutoCloseable {
         process = new ProcessBuilder(program.toString(), "--unix", socket.toString())
                 .inheritIO()
                 .start();
-        LocalCluster.await("the agent listens", 20_000, () -> ListeningSockets.has(socket));
+        eventually("the agent listens", () -> ListeningSockets.has(socket));
         SocketChannel channel = SocketChannel.open(StandardProtocolFamily.UNIX);
         channel.connect(UnixDomainSocketAddress.of(socket));
         agent = GuestAgent.connect(channel, "test", 20_000)

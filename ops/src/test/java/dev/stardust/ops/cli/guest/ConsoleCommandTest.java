@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli.guest;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -117,11 +118,8 @@ class ConsoleCommandTest {
         return Files.readString(dir.resolve("shown"), StandardCharsets.ISO_8859_1);
     }
 
-    private void awaitShown(String text) throws IOException, InterruptedException {
-        for (int i = 0; i < 6000 && !shown().contains(text); i++) {
-            Thread.sleep(10);
-        }
-        assertTrue(shown().contains(text), shown());
+    private void awaitShown(String text) {
+        eventually(() -> assertTrue(shown().contains(text), shown()));
     }
 
     private static void press(Process terminal, byte... keys) throws IOException {

@@ -169,7 +169,7 @@ class CopyCommandTest {
         Path here = Files.createDirectory(folder.resolve("kept"));
         sh(
                 here,
-                "mkdir d; cd d; printf x >a; ln a b; chmod 4741 a; truncate -s 1G s; printf end >>s; mkdir r; touch r/f;"
+                "mkdir d; cd d; printf x >a; ln a b; chmod 4741 a; truncate -s 64M s; printf end >>s; mkdir r; touch r/f;"
                         + " chmod 555 r; touch -h -d '2001-02-03 04:05:06.789' a s r .");
         String kept =
                 "stat -c '%n %a %h %Y' . a b r r/f s; stat -c '%b' s; cmp s " + here + "/d/s; tail -c 4 s | tr '\\0' 0";

@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli.run;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -167,20 +168,8 @@ class ImageRunTest {
         return asked.contains(what);
     }
 
-    private void awaitOutput(String text) throws IOException, InterruptedException {
-        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(30);
-        while (!Files.readString(dir.resolve("out")).equals(text)) {
-            assertTrue(System.nanoTime() < end, text);
-            Thread.sleep(5);
-        }
-    }
-
     private void awaitAsked(String what) throws InterruptedException {
-        long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(30);
-        while (!wasAsked(what)) {
-            assertTrue(System.nanoTime() < end, what);
-            Thread.sleep(5);
-        }
+        eventually(() -> assertTrue(wasAsked(what), what));
     }
 
     @Test
@@ -205,7 +194,7 @@ class ImageRunTest {
         }
         Process process = run("alpine");
         awaitAsked("POST /v1/vms/x/sessions/ID/output");
-        awaitOutput("up");
+        eventually(() -> assertEquals("up", Files.readString(dir.resolve("out"))));
         signal("INT", process);
         awaitAsked("POST /v1/vms/x/sessions/ID/input");
         synchronized (this) {

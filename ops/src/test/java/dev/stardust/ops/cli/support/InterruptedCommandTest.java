@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli.support;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -55,11 +56,13 @@ class InterruptedCommandTest {
                 .start();
     }
 
-    private void await(Callable<Boolean> condition) throws Exception {
-        while (!condition.call()) {
-            assertTrue(command.isAlive(), Files.readString(dir.resolve("log")));
-            Thread.sleep(20);
-        }
+    private void await(Callable<Boolean> condition) {
+        eventually("the command makes progress", () -> {
+            boolean runs = command.isAlive();
+            boolean reached = condition.call();
+            assertTrue(reached || runs, Files.readString(dir.resolve("log")));
+            return reached;
+        });
     }
 
     private void terminate() throws InterruptedException {

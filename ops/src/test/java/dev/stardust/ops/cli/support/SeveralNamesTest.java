@@ -15,8 +15,11 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -24,6 +27,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /** Commands with several names try each name, report each result, and exit with the code of the first failure. */
 final class SeveralNamesTest {
+    private static final Set<String> SHUT_DOWN = ConcurrentHashMap.newKeySet();
+
     @TempDir
     static Path dir;
 
@@ -36,6 +41,11 @@ final class SeveralNamesTest {
         node.start();
     }
 
+    @BeforeEach
+    void startVms() {
+        SHUT_DOWN.clear();
+    }
+
     @AfterAll
     static void stopMockNode() {
         node.stop(0);
@@ -46,8 +56,12 @@ final class SeveralNamesTest {
         String path = exchange.getRequestURI().getPath();
         String name = path.split("/", -1)[3];
         int status = name.equals("typo") ? 404 : name.equals("busy") || path.endsWith("/broken/start") ? 409 : 200;
+        if (path.endsWith("/shut-down")) {
+            SHUT_DOWN.add(name);
+        }
+        boolean runs = name.startsWith("up") && !SHUT_DOWN.contains(name);
         String body = status == 200
-                ? "{'name': '" + name + "', 'state': '" + (name.startsWith("up") ? "running" : "ended") + "'}"
+                ? "{'name': '" + name + "', 'state': '" + (runs ? "running" : "ended") + "'}"
                 : "{'code': '" + (status == 404 ? "NOT_FOUND" : "CONFLICT") + "', 'message': 'no'}";
         byte[] bytes = body.replace('\'', '"').getBytes(StandardCharsets.UTF_8);
         exchange.getResponseHeaders().set("Content-Type", "application/json");

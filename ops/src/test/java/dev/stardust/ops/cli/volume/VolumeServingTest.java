@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli.volume;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -61,9 +62,7 @@ final class VolumeServingTest {
             args.addAll(List.of(options));
             return CliRun.of(args.toArray(String[]::new));
         });
-        while (!ListeningSockets.has(socket) && !serving.isDone()) {
-            TimeUnit.MILLISECONDS.sleep(10);
-        }
+        eventually(() -> assertTrue(ListeningSockets.has(socket) || serving.isDone()));
         work.run();
         CliRun ended = serving.get(LIMIT_S, TimeUnit.SECONDS);
         assertEquals(0, ended.code(), ended.err());
@@ -186,9 +185,7 @@ final class VolumeServingTest {
                 .redirectOutput(dir.resolve("log").toFile())
                 .start();
         try {
-            while (!ListeningSockets.has(socket) && process.isAlive()) {
-                TimeUnit.MILLISECONDS.sleep(10);
-            }
+            eventually(() -> assertTrue(ListeningSockets.has(socket) || !process.isAlive()));
             run("qemu-utils", "qemu-io", "-f", "raw", "-c", "write -P 9 0 4k", url());
             process.destroy();
             assertTrue(process.waitFor(LIMIT_S, TimeUnit.SECONDS));
