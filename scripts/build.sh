@@ -70,7 +70,7 @@ stamp_matches() { [ -e "$1" ] && [ "$(<"$1")" = "$2" ]; } # stamp, content
 build_tests() {
   local sources
   preflight_owner "$program"
-  sources=$(files_state "$root"/{.mvn,pom.xml} "$root"/*/{pom.xml,src})
+  sources=$(files_state "$root"/{.mvn,pom.xml,src} "$root"/*/{pom.xml,src})
   ! stamp_matches "$TESTS_STAMP" "$sources $(class_directories)" || return 0
   rm -f "$TESTS_STAMP"
   (cd "$root" && mvn -B -q -T 2 -DskipTests -pl chaos-tests -am package) || return

@@ -9,7 +9,7 @@ mvn -B -q -N -Plint dependency:build-classpath -DincludeScope=runtime -Dmdep.out
 mvn -B -q -Denforcer.skip -Dexec.skip -Dmaven.main.skip -Dmaven.resources.skip compile \
   dependency:build-classpath -DexcludeGroupIds=dev.stardust -Dmdep.outputFile=target/libraries.classpath
 libraries=$(paste -d: {ops,*}/target/libraries.classpath | tr : '\n' | awk '!seen[$0]++' | paste -sd:)
-find ./*/src/{main,test}/java -name '*.java' | sort >target/error-prone.sources
+find ./src/test/java ./*/src/{main,test}/java -name '*.java' | sort >target/error-prone.sources
 mapfile -t access < <(tr ' ' '\n' <.mvn/jvm.config | grep -e '^--add-')
 
 "${JAVA_HOME:+$JAVA_HOME/bin/}javac" -J-XX:+UseSerialGC -J-Xms1g -J-Xmx3g "${access[@]/#/-J}" \

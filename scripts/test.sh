@@ -2,14 +2,15 @@
 
 modules="hypervisor-native cluster chunk-actor vm-actor migration scheduler ops chaos-tests"
 readonly STAGES="$root/target/stages.txt"
+readonly LOGS="$root/target/test-logs"
 
 run_tests() { # test or soak, arguments
-  local only="" soak="" maven=(-B)
+  local only="" soak="" delay=0 maven=(-B)
   [ "$1" = test ] || soak=1
   shift
   if [ -n "$soak" ]; then require_terminals soak tests "$@"; else require_terminals test "$@"; fi
   local usage="usage: stardust test [--only MODULE|CLASS|unit|lint|demo|chaos|linux|linux-portable|store]
-       [--hypervisor auto|kvm|qemu] [--without-kvm] [--linux=auto|host|lab]"
+       [--hypervisor auto|kvm|qemu] [--without-kvm] [--linux=auto|host|lab] [--delayed-views]"
   while [ $# -gt 0 ]; do
     case "$1" in
       --only)
@@ -19,6 +20,10 @@ run_tests() { # test or soak, arguments
         ;;
       --linux=auto | --linux=host | --linux=lab)
         export STARDUST_LINUX=${1#--linux=}
+        shift
+        ;;
+      --delayed-views)
+        delay=200
         shift
         ;;
       *)
@@ -40,6 +45,7 @@ run_tests() { # test or soak, arguments
   maven+=(-Denforcer.skip -Dexec.skip -Dmaven.main.skip -Dmaven.resources.skip -Dmdep.skip) # The build has done these.
   maven+=(-Dstardust.current.build="$program")
   place_vmm_tests
+  export STARDUST_STATE_DELAY_MS=$delay
   rm -rf "$root"/*/target/surefire-reports
   local status=0
   if [ -n "$soak" ]; then
@@ -57,51 +63,87 @@ run_tests() { # test or soak, arguments
   return "$status"
 }
 
-# All tests, also when some fail: the summary lists those. The tests with Linux guests share two nodes, so they run one
-# after another, in a lane of their own.
+# All tests, also when some fail: the summary lists those. Tests wait for much of their time, so two lanes share the CPUs.
 test_all() {
-  local status=0 lane lint="" log="$root/target/linux-tests.log" lint_log="$root/target/lint.log"
+  local status=0 lane lanes=() lint="" progress=""
   maven+=(-Dmaven.test.failure.ignore=true -Dalone.tests.none=true -Dmaven.compiler.useIncrementalCompilation=false)
-  [ -n "$soak" ] || maven+=(-Dsurefire.timeout=3600) # A test that hangs fails the run instead of blocking it.
-  stage "the tests with Linux guests start in a second lane; its output is in ${log#"$root"/}"
-  timed "commands with Linux guests" test_part linux-portable -DtempDir=surefire-beside -Dordinary.tests.none=true \
-    -Dvmm.tests.none=true >"$log" 2>&1 &
-  lane=$!
+  rm -rf "$LOGS"
+  mkdir "$LOGS"
+  echo "stardust: the output of the tests is in ${LOGS#"$root"/}/"
+  # Each background job gets a process group, so that an interrupt ends all its processes.
+  trap 'for job in $(jobs -p); do kill -- "-$job" 2>/dev/null; done' EXIT
+  set -m
   if [ -z "$soak" ]; then
-    timed "lint, in idle CPU time" when_idle "$root/scripts/lint.sh" >"$lint_log" 2>&1 &
+    maven+=(-Dsurefire.timeout=3600) # A test that hangs fails the run instead of blocking it.
+    logged lint "lint, in idle CPU time" when_idle "$root/scripts/lint.sh" &
     lint=$!
+    show_progress &
+    progress=$!
   fi
+  for lane in linux_lane module_lane; do
+    "$lane" &
+    lanes+=($!)
+  done
+  set +m
+  for lane in "${lanes[@]}"; do wait "$lane" || status=1; done
+  maven+=(-Dvmm.tests.none=true -Dlinux.tests.none=true)
+  # Not in a third lane: nodes and guests use CPU time for as long as they run, so all would take far longer and time out.
+  logged nodes "nodes, clusters and commands" test_part chaos-without-jvm || status=1
+  # These kill hosts and wait for the cluster to recover, which other clusters would delay.
+  logged alone "tests that run alone" test_part chaos -Dordinary.tests.none=true -Dalone.tests.none=false || status=1
+  if [ -z "$soak" ]; then
+    if wait "$lint"; then tail -n 1 "$LOGS/lint.log"; else status=1; fi
+    kill -- "-$progress"
+  fi
+  grep -h '^stardust: retried' "$LOGS"/*.log || true
+  grep -rlZE --include='*.txt' '<<< (FAILURE|ERROR)!' "$root"/*/target/surefire-reports | xargs -0r head -v -n 200 || true
+  return "$status"
+}
+
+linux_lane() {
+  logged linux "commands with Linux guests" test_part linux-portable -DtempDir=surefire-linux \
+    -Dordinary.tests.none=true -Dvmm.tests.none=true
+}
+
+module_lane() {
+  local status=0
   if [ "$vmm_place" = lab ]; then
     # Each module costs a lab, and the last two have only long tests of the VMM.
-    timed "the VMM in lab machines" mvn -f "$root/pom.xml" "${maven[@]}" -Dordinary.tests.none=true \
+    logged vmm "the VMM in lab machines" mvn -f "$root/pom.xml" "${maven[@]}" -Dordinary.tests.none=true \
       -pl "hypervisor-native,vm-actor${soak:+,migration,ops}" -am -Dtest="$(vmm_tests)" \
       -Dsurefire.failIfNoSpecifiedTests=false test || status=1
     maven+=(-Dvmm.tests.none=true)
   fi
-  timed "Linux on the VMM" test_part linux -Dordinary.tests.none=true -Dvmm.tests.none=true || status=1
-  timed "modules" test_part unit || status=1
-  maven+=(-Dlinux.tests.none=true)
+  logged lab "Linux on the VMM" test_part linux -Dordinary.tests.none=true -Dvmm.tests.none=true || status=1
+  logged modules "modules" test_part unit || status=1
   # The clusters in one JVM mostly wait, and their 120 s leases do not expire on a busy machine.
-  timed "clusters in one JVM" test_part jvm || status=1
-  stage "waiting for the second lane"
-  wait "$lane" || status=1
-  grep -E '^stardust: |Tests run:|ERROR|FAIL|Flake' "$log" || true
-  # Not beside the Linux guests: with so many nodes and guests at once, all of them approach their timeouts.
-  timed "nodes, clusters and commands" test_part chaos-without-jvm || status=1
-  # These kill hosts and wait for the cluster to recover, which other clusters would delay.
-  timed "tests that run alone" test_part chaos -Dordinary.tests.none=true -Dalone.tests.none=false || status=1
-  if [ -n "$lint" ]; then
-    stage "waiting for the lint"
-    wait "$lint" || status=1
-    cat "$lint_log"
-  fi
+  logged jvm "clusters in one JVM" test_part jvm -Dlinux.tests.none=true || status=1
   return "$status"
+}
+
+# Runs a stage with its output in a file. Shows the end of that file if the stage fails without a test's report.
+logged() { # file, name, command...
+  local log="$LOGS/$1.log"
+  stage "$2"
+  timed "${@:2}" >"$log" 2>&1 </dev/null && return 0
+  tail -v -n 100 "$log"
+  return 1
+}
+
+# Also ends if the launcher is killed.
+show_progress() {
+  local start=$SECONDS
+  while sleep 60 && kill -0 $$ 2>/dev/null; do
+    "$root/scripts/test-progress.sh" "$root" $((SECONDS - start))
+  done
 }
 
 # Runs a command that gets only idle CPU time. Linux shares the CPUs by session before it looks
 # at a process's niceness, so the command needs a session of its own with the lowest weight.
 when_idle() { # command...
-  setsid --wait nice -n 19 sh -c '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec "$@"' sh "$@"
+  setsid nice -n 19 sh -c '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec "$@"' sh "$@" &
+  trap 'kill -- "-$!"' TERM
+  wait $!
 }
 
 # Prints the classes with the tag kvm. Loading all other classes to read their tags is slow in a lab.
@@ -166,7 +208,6 @@ place_vmm_tests() {
       export STARDUST_LINUX=${STARDUST_LINUX:-lab}
       rm -rf "$root"/chaos-tests/target/lab-java
       maven+=(-Dvmm.tests.jvm="$(java_tool dev.stardust.chaos.lab.LabJava "$root/chaos-tests/target/lab-java")")
-      maven+=(-Dvmm.tests.reruns=1)
       ;;
   esac
   case "${STARDUST_LINUX:-auto} $found" in
