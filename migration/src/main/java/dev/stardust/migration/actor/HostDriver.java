@@ -129,7 +129,7 @@ public final class HostDriver implements WorkerDriver {
     public UnaryOperator<RoundSoFar> followCopies(Attempt attempt, String spec, int mibPerSecond) {
         List<String> names = Mirrors.namesOf(Json.read(spec, ResolvedSpec.class));
         return copies.disks
-                .map(disks -> disks.followCopies(names, attempt.target(), mibPerSecond))
+                .map(disks -> disks.followCopies(names, attempt.id(), attempt.target(), mibPerSecond))
                 .<UnaryOperator<RoundSoFar>>map(sent -> round -> round.plus(sent.doneBlocks(), sent.totalBlocks()))
                 .orElseGet(UnaryOperator::identity);
     }

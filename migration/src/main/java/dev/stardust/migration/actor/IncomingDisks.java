@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.volume.DeltaVolume;
 import dev.stardust.chunk.volume.DiskChunks;
+import dev.stardust.migration.core.Attempt;
 import dev.stardust.migration.core.RoundSoFar;
 import dev.stardust.migration.worker.MigrationOps;
 import dev.stardust.vm.actor.move.ChunkFetch;
@@ -33,12 +34,12 @@ final class IncomingDisks {
     private final CopyTransfer copies;
     private final long startNs = System.nanoTime();
 
-    IncomingDisks(MovingDisks disks, ResolvedSpec vm, String self, OfferFields offer) {
+    IncomingDisks(MovingDisks disks, ResolvedSpec vm, Attempt attempt, OfferFields offer) {
         this.disks = disks;
         this.vm = vm;
         chunks = offer.diskChunks();
         fetch = disks.newFetch(offer.mibPerSecond(), cancelled);
-        copies = disks.followCopies(Mirrors.namesOf(vm), self, offer.mibPerSecond());
+        copies = disks.followCopies(Mirrors.namesOf(vm), attempt.id(), attempt.target(), offer.mibPerSecond());
         int own = vm.disks().size();
         List<VolumeMount> volumes = vm.extras().volumes();
         for (int position : chunks.keySet()) {

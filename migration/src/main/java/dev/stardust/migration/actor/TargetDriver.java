@@ -83,7 +83,7 @@ final class TargetDriver {
         OfferFields offer = OfferFields.in(command.spec());
         Optional<IncomingDisks> disks = copies.disks
                 .filter(moving -> offer.diskChunks() != null)
-                .map(moving -> new IncomingDisks(moving, record.spec(), copies.self, offer));
+                .map(moving -> new IncomingDisks(moving, record.spec(), attempt, offer));
         disks.ifPresent(incoming -> fetching.put(attempt.id(), incoming));
         return copies.lookup(attempt.vm())
                 .thenCompose(before -> {

@@ -61,7 +61,7 @@ abstract class MoveSide {
     MoveSide(OfflineMoves.Host host, OfflineMove move) {
         this.host = host;
         this.move = move;
-        copies = new CopyTransfer(move.target(), 0);
+        copies = new CopyTransfer(move.id(), move.target(), 0);
         hold = new MoveHold(host.id(), host.vms(), host.actor(), move, cancelled);
     }
 

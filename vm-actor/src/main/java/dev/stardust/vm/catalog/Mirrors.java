@@ -102,12 +102,22 @@ public final class Mirrors {
 
     /** Returns the hosts to which a disk or volume is moving. */
     public static List<String> targets(Picture picture, String name) {
-        Stream<String> moves = Stream.concat(usersOf(picture, name).stream(), Stream.of(MoveEntry.nameOfVolume(name)));
         return Stream.concat(
-                        moves.flatMap(move -> picture.goingTo(move).stream()),
+                        moveNames(picture, name).flatMap(move -> picture.goingTo(move).stream()),
                         picture.find(Kind.VOLUMES, name).map(VolumeEntry::copyOn).stream())
                 .distinct()
                 .toList();
+    }
+
+    /** Returns the reservations of the moves that take the disk along. */
+    public static List<MoveEntry> reservations(Picture picture, String name) {
+        return moveNames(picture, name)
+                .flatMap(move -> picture.find(Kind.BOOKINGS, move).stream())
+                .toList();
+    }
+
+    private static Stream<String> moveNames(Picture picture, String name) {
+        return Stream.concat(usersOf(picture, name).stream(), Stream.of(MoveEntry.nameOfVolume(name)));
     }
 
     /** Returns the living hosts that have every acknowledged write. */

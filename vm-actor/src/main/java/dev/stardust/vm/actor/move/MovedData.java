@@ -222,7 +222,8 @@ public final class MovedData {
 
     /** See {@link MovingDisks#followCopies}. */
     public CopyTransfer followCopies(OfflineMove move, Picture picture, int mibPerSecond) {
-        return disks.followCopies(move.copies() ? move.volumes() : move.mirrors(picture), move.target(), mibPerSecond);
+        return disks.followCopies(
+                move.copies() ? move.volumes() : move.mirrors(picture), move.id(), move.target(), mibPerSecond);
     }
 
     /**

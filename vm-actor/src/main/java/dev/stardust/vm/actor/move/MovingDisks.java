@@ -66,8 +66,8 @@ public final class MovingDisks {
     }
 
     /** Starts to limit and to count the copies that a move creates of the mirrors among these names. Does not block. */
-    public CopyTransfer followCopies(List<String> names, String target, int mibPerSecond) {
-        CopyTransfer transfer = new CopyTransfer(target, mibPerSecond);
+    public CopyTransfer followCopies(List<String> names, String attempt, String target, int mibPerSecond) {
+        CopyTransfer transfer = new CopyTransfer(attempt, target, mibPerSecond);
         host.mirrors().ifPresent(mirrors -> mirrors.follow(names, transfer));
         return transfer;
     }

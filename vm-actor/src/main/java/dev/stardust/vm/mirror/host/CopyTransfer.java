@@ -13,6 +13,7 @@ import java.util.concurrent.atomic.AtomicLong;
  * target fetches the chunks below them, so the progress is the sum of both hosts'. Thread-safe.
  */
 public final class CopyTransfer {
+    private final String attempt;
     private final String target;
     private final long bytesPerSecond;
     private final Map<String, CopyProgress> byMirror = new ConcurrentHashMap<>();
@@ -20,9 +21,14 @@ public final class CopyTransfer {
     private long paidNs = System.nanoTime();
 
     /** @param mibPerSecond the limit for all mirrors of the move together, or 0 */
-    public CopyTransfer(String target, int mibPerSecond) {
+    public CopyTransfer(String attempt, String target, int mibPerSecond) {
+        this.attempt = attempt;
         this.target = target;
         bytesPerSecond = (long) mibPerSecond << 20;
+    }
+
+    String attempt() {
+        return attempt;
     }
 
     String target() {

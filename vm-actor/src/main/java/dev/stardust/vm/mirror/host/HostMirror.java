@@ -61,6 +61,9 @@ final class HostMirror {
     /** The bytes that have filled this host's latest new copy, as far as this process has seen them. */
     private final AtomicLong filledBytes = new AtomicLong();
 
+    /** The attempt ids of the moves to this host when that copy began to fill. */
+    private volatile List<String> filledFor = List.of();
+
     private volatile String problem;
 
     /** @param started whether the background work may begin */
@@ -126,13 +129,14 @@ final class HostMirror {
                 && context.records().of(name).isEmpty();
     }
 
-    /** The copy on a move's target starts to fill at the reservation, which is before this call. */
+    /** The copy on a move's target starts to fill at the reservation, and may be complete before this call. */
     void follow(CopyTransfer transfer) {
+        boolean forThisMove = filledFor.contains(transfer.attempt());
         context.catalog()
                 .now()
                 .find(Kind.MIRRORS, name)
                 .flatMap(entry -> entry.copyOn(context.self()))
-                .filter(own -> own.state() == MirrorEntry.State.NEW
+                .filter(own -> (forThisMove || own.state() == MirrorEntry.State.NEW)
                         && context.records().find(name, own.id()).isPresent())
                 .ifPresent(own -> transfer.received(filledBytes.get()));
         role.traffic.follow(transfer);
@@ -357,6 +361,7 @@ final class HostMirror {
         }
         if (copy.record().content() == CopyRecord.Content.BLANK) {
             filledBytes.set(0);
+            filledFor = role.traffic.movesTo(context.self());
         }
         try {
             session.run(context, hello, copy.record(), copy.paths(), this::applied);

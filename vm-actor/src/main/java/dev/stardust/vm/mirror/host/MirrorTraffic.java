@@ -1,7 +1,9 @@
 package dev.stardust.vm.mirror.host;
 
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.cluster.stream.BandwidthBudget;
 import dev.stardust.vm.catalog.Mirrors;
+import dev.stardust.vm.catalog.MoveEntry;
 import dev.stardust.vm.catalog.Picture;
 import java.io.InterruptedIOException;
 import java.util.List;
@@ -9,11 +11,17 @@ import java.util.Optional;
 
 /** Keeps the traffic of one mirror within the host's bandwidth budget, and within the limit of a move. Thread-safe. */
 final class MirrorTraffic {
+    /** Bounded, because no move follows some reservations, and a move's source need not be the primary. */
+    private static final RetryPolicy MOVE_WAIT = RetryPolicy.everyMs(5).withinSeconds(5);
+
     private final String name;
     private final MirrorContext context;
 
     /** The transfer of the latest move, which may have ended. */
     private volatile CopyTransfer transfer;
+
+    /** The attempt ids of the moves whose limit is known, or has not come in time. */
+    private volatile List<String> settled = List.of();
 
     MirrorTraffic(String name, MirrorContext context) {
         this.name = name;
@@ -22,6 +30,20 @@ final class MirrorTraffic {
 
     void follow(CopyTransfer next) {
         transfer = next;
+        settled = List.of(next.attempt());
+    }
+
+    /** Returns the attempt ids of the moves that have reserved a host for the mirror. */
+    List<String> movesTo(String host) {
+        return Mirrors.reservations(context.catalog().now(), name).stream()
+                .filter(move -> move.target().equals(host))
+                .map(MoveEntry::attempt)
+                .toList();
+    }
+
+    /** Whether a move has reserved the host, but its limit is not known here yet. */
+    private boolean expectsMove(String host) {
+        return !settled.containsAll(movesTo(host));
     }
 
     /** Returns the transfer of the move that is taking the mirror to a host. */
@@ -33,6 +55,7 @@ final class MirrorTraffic {
 
     boolean isLimited(String host) {
         return context.budget().isLimited()
+                || expectsMove(host)
                 || to(host).filter(CopyTransfer::isLimited).isPresent();
     }
 
@@ -51,10 +74,16 @@ final class MirrorTraffic {
 
     /** Waits until these bytes are within the limit of a move to a host. A copy that flushes wait for has no limit. */
     void awaitMove(String host, long bytes) throws InterruptedIOException {
-        Optional<CopyTransfer> move = to(host);
         Picture picture = context.catalog().now();
         List<String> good = Mirrors.survivors(picture, name);
-        if (move.isPresent() && !good.contains(host) && good.size() >= Mirrors.minCopies(picture, name)) {
+        if (good.contains(host) || good.size() < Mirrors.minCopies(picture, name)) {
+            return;
+        }
+        if (!MOVE_WAIT.await(() -> !expectsMove(host))) {
+            settled = movesTo(host);
+        }
+        Optional<CopyTransfer> move = to(host);
+        if (move.isPresent()) {
             move.get().await(bytes);
         }
     }

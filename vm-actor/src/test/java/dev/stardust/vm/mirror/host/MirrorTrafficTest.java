@@ -13,7 +13,7 @@ class MirrorTrafficTest {
 
     @Test
     void aMovesLimitSpacesItsRepairsAndSavesNoIdleTime() {
-        CopyTransfer transfer = new CopyTransfer("target", 2);
+        CopyTransfer transfer = new CopyTransfer("attempt", "target", 2);
         long startNs = System.nanoTime();
         assertEquals(0, transfer.reserve(4 << 20, startNs));
         assertEquals(2 * SECOND_NS, transfer.reserve(2 << 20, startNs));
