@@ -10,6 +10,6 @@ cd "$1"
     { done += usual[$NF]; tests += $3; failed += $5 + $7 }
     END {
       printf "stardust: %d%% done after %d min; %d tests have run, %d failed", 100 * done / total, elapsed / 60, tests, failed
-      if (done >= total / 20) printf "; about %d min left", elapsed * (total - done) / done / 60 + 1
+      if (done >= total / 5) printf "; about %d min left", elapsed * (total - done) / done / 60 + 1
       print ""
     }' scripts/test-times.txt -

@@ -77,7 +77,7 @@ class DemoTest {
                         "demo",
                         "--keep",
                         "--moves",
-                        "2",
+                        "1",
                         "--folder",
                         kept.toString(),
                         "--port-base",

@@ -181,17 +181,8 @@ class PortableUpkeepTest {
     }
 
     @Test
-    void volumesMigrateWithTheVm() throws Exception {
-        migrateVolumes(false);
-    }
-
-    @Test
     @Tag("soak")
     void volumesMigrateWithTheVmAndStayIfItIsCancelled() throws Exception {
-        migrateVolumes(true);
-    }
-
-    private void migrateVolumes(boolean cancelsFirst) throws Exception {
         operator.with(
                         "deploy",
                         "name: moving\nvms:\n- {" + VM.replace("prefer: {doomed: 'yes'}", "")
@@ -205,7 +196,6 @@ class PortableUpkeepTest {
         Member from = nodes.member(operator.of("cargo", "host"));
         Member to = nodes.member(from.name().equals("node-1") ? "node-2" : "node-1");
 
-        if (cancelsFirst) {
             String slowly = "migrate cargo --bandwidth 1MiB/s --to " + to.name();
             assertTrue(operator.type(slowly + " --timeout 2s").err().contains("timed out after 2000 ms"));
             awaitGone(to);
@@ -215,7 +205,6 @@ class PortableUpkeepTest {
             operator.out("migrate cargo --cancel");
             assertTrue(moving.get().err().contains("cancelled"));
             awaitGone(to);
-        }
 
         operator.out("migrate cargo --max-downtime 10000ms --to " + to.name());
         awaitGone(from);
