@@ -196,15 +196,15 @@ class PortableUpkeepTest {
         Member from = nodes.member(operator.of("cargo", "host"));
         Member to = nodes.member(from.name().equals("node-1") ? "node-2" : "node-1");
 
-            String slowly = "migrate cargo --bandwidth 1MiB/s --to " + to.name();
-            assertTrue(operator.type(slowly + " --timeout 2s").err().contains("timed out after 2000 ms"));
-            awaitGone(to);
-            FutureTask<Cli.Answer> moving = new FutureTask<>(() -> operator.type(slowly));
-            new Thread(moving).start();
-            operator.await("/vms/cargo", "state", "outgoing");
-            operator.out("migrate cargo --cancel");
-            assertTrue(moving.get().err().contains("cancelled"));
-            awaitGone(to);
+        String slowly = "migrate cargo --bandwidth 1MiB/s --to " + to.name();
+        assertTrue(operator.type(slowly + " --timeout 2s").err().contains("timed out after 2000 ms"));
+        awaitGone(to);
+        FutureTask<Cli.Answer> moving = new FutureTask<>(() -> operator.type(slowly));
+        new Thread(moving).start();
+        operator.await("/vms/cargo", "state", "outgoing");
+        operator.out("migrate cargo --cancel");
+        assertTrue(moving.get().err().contains("cancelled"));
+        awaitGone(to);
 
         operator.out("migrate cargo --max-downtime 10000ms --to " + to.name());
         awaitGone(from);
