@@ -10,7 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** Builds a guest with the {@code build.sh} of a directory in {@code benchmarks}. Internal: not part of the supported API. */
+/** Builds a guest with the {@code build.sh} of a directory in {@code benchmarks}. */
 public final class BuiltGuest {
     private static final int BUILD_TIMEOUT_S = 1800;
 

@@ -8,7 +8,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Sets up podman with its own storage, as a peer for benchmarks. Internal: not part of the supported API. */
+/** Sets up podman with its own storage, as a peer for benchmarks. */
 public final class Podman {
     private static final int LIMIT_S = 300;
     /** Gives containers no network of their own, and ulimits that any machine allows. */

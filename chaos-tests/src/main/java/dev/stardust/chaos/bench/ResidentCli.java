@@ -5,7 +5,7 @@ import dev.stardust.ops.demo.LocalCluster;
 import java.nio.file.Path;
 import java.util.List;
 
-/** Builds the command line of the launcher as users run it, with its resident JVM. Internal: not part of the supported API. */
+/** Builds the command line of the launcher as users run it, with its resident JVM. */
 public final class ResidentCli {
     private ResidentCli() {}
 

@@ -11,7 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
-/** The images of {@code examples/shop}, in a registry on a host's loopback address. Internal: not part of the supported API. */
+/** The images of {@code examples/shop}, in a registry on a host's loopback address. */
 public final class ShopImages {
     public static final Path PROJECT = Installation.home().toAbsolutePath().resolve("examples/shop");
 

@@ -11,7 +11,7 @@ import java.util.Set;
 
 /**
  * Collects durations in milliseconds by label. The first value of each label is a warm-up and is excluded from the
- * median. Internal: not part of the supported API.
+ * median.
  */
 public final class Timings {
     private final Map<String, List<Double>> tookMs = new LinkedHashMap<>();

@@ -27,7 +27,7 @@ import java.util.stream.Stream;
 
 /**
  * Debian's Chromium without a window, controlled through chromedriver with the W3C WebDriver protocol. It reaches only
- * the address that it is created for. Internal: not part of the supported API.
+ * the address that it is created for.
  */
 public final class Browser implements AutoCloseable {
     /** The keys of the protocol. */

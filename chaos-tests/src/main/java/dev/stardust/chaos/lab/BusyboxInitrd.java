@@ -7,7 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
-/** Writes an initramfs with BusyBox and the virtio drivers, but no agent. Internal: not part of the supported API. */
+/** Writes an initramfs with BusyBox and the virtio drivers, but no agent. */
 public final class BusyboxInitrd {
     private static final List<String> DRIVERS =
             List.of("virtio_pci", "virtio_blk", "virtio_net", "virtio_mem", "virtio_balloon", "virtiofs");

@@ -24,8 +24,6 @@ import java.util.concurrent.TimeUnit;
  *
  * <p>Its clock counts instructions ({@code -icount}), so programs in it see a slow but steady CPU. The product's timeouts
  * therefore hold unchanged, however busy this machine is.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class LabHost implements AutoCloseable {
     /** QEMU does not tell the lab's KVM when a guest writes XCR0, so Linux guests need this kernel argument. */

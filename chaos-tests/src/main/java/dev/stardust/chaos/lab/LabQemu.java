@@ -5,11 +5,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 
-/**
- * The QEMU that emulates a lab machine.
- *
- * <p>Internal: not part of the supported API.
- */
+/** The QEMU that emulates a lab machine. */
 public enum LabQemu {
     /** The installed QEMU. Version 7.2 does not report a guest's XSETBV to the lab's KVM, so guests need {@code noxsave}. */
     INSTALLED,

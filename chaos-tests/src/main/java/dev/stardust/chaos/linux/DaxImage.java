@@ -12,8 +12,6 @@ import java.util.Random;
 /**
  * Writes a container image for tests of DAX. It has busybox, random bytes in {@code /srv/data} with their checksum in
  * {@code /srv/sum}, and the program {@code mapped-copy}.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class DaxImage {
     private DaxImage() {}

@@ -19,8 +19,7 @@ import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
- * Measures with mincore(2) how much of a node's image layers is in the host's page cache. Needs root. Internal: not part
- * of the supported API.
+ * Measures with mincore(2) how much of a node's image layers is in the host's page cache. Needs root.
  *
  * @param sizeBytes the size of the layer files
  * @param layerFileBytes cached in the layer files

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.regex.Pattern;
 
 /**
- * An interactive shell into which a test types the commands of a manual page. Internal: not part of the supported API.
+ * An interactive shell into which a test types the commands of a manual page.
  *
  * @param terminal runs a bash whose {@code PS1} is {@link #PROMPT}
  */

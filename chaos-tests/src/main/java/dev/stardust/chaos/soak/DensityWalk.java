@@ -7,8 +7,6 @@ import java.util.stream.Stream;
 /**
  * Takes a Linux VM whose layers are mapped by DAX through the operations that must preserve the mapping. After each
  * step, the guest verifies its layers, its memory and its own files.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class DensityWalk {
     /** The name of the VM, and of its image from {@link dev.stardust.chaos.linux.DaxImage}. */

@@ -12,8 +12,6 @@ import java.util.Random;
 /**
  * Takes a Linux VM through a seeded random sequence of resizes, device changes, snapshots, restores and migrations.
  * After each step, the guest verifies its hardware, its memory and its disks.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class HotplugWalk {
     /** The arguments of {@code run} for the VM. */

@@ -35,8 +35,7 @@ public final class ArrivingFile implements AutoCloseable {
     private final PieceMarks here;
 
     /**
-     * One of several files that hold the content together. No extent crosses its bounds. Internal: not part of the
-     * supported API.
+     * One of several files that hold the content together. No extent crosses its bounds.
      *
      * @param whole the additional name that the file gets once it is complete
      */
@@ -67,7 +66,7 @@ public final class ArrivingFile implements AutoCloseable {
         create(file, PatchedManifest.of(manifest), chunks);
     }
 
-    /** Creates or replaces the file of saved memory that may have patches. Internal: not part of the supported API. */
+    /** Creates or replaces the file of saved memory that may have patches. */
     public static void create(Path file, PatchedManifest content, ChunkReader chunks) throws IOException {
         delete(file);
         try (NativeFile empty = NativeFile.create(file)) {
@@ -76,7 +75,7 @@ public final class ArrivingFile implements AutoCloseable {
         createMarks(file, List.of(new Part(0, file, null)), content, chunks);
     }
 
-    /** Creates or replaces the marker file for parts that exist. Internal: not part of the supported API. */
+    /** Creates or replaces the marker file for parts that exist. */
     public static void create(Path file, List<Part> parts, Manifest manifest, ChunkReader chunks) throws IOException {
         createMarks(file, parts, PatchedManifest.of(manifest), chunks);
     }
@@ -97,7 +96,7 @@ public final class ArrivingFile implements AutoCloseable {
         return firstChunks(PatchedManifest.of(manifest));
     }
 
-    /** Returns the chunks that {@link #create} reads. Internal: not part of the supported API. */
+    /** Returns the chunks that {@link #create} reads. */
     public static List<ChunkId> firstChunks(PatchedManifest content) {
         return extents(content.extents(), shift(content.extents()), 0)
                 .boxed()
@@ -116,7 +115,7 @@ public final class ArrivingFile implements AutoCloseable {
         return base != null && base.toString().endsWith(END);
     }
 
-    /** Returns whether a marker file shows that loading has finished. Internal: not part of the supported API. */
+    /** Returns whether a marker file shows that loading has finished. */
     public static boolean isComplete(Path here) throws IOException {
         return PieceMarks.isComplete(here);
     }

@@ -136,26 +136,25 @@ public final class DiskArrivals implements AutoCloseable {
         });
     }
 
-    /** Links a disk to its shared map, and then acts like {@link #add}. Blocks. Internal: not part of the supported API. */
+    /** Links a disk to its shared map, and then acts like {@link #add}. Blocks. */
     public void link(Path extents, Manifest manifest, ChunkId root) throws IOException {
         shared.link(extents, manifest, root);
         shared.find(root).ifPresentOrElse(map -> loop.execute(() -> addShared(extents, map)), () -> add(extents, root));
     }
 
-    /** Internal: not part of the supported API. */
     public SharedMaps maps() {
         return shared;
     }
 
     /**
      * Returns the manifest that the node has put at this path. Ignores file contents, because a worker can write them.
-     * A worker cannot create links. Internal: not part of the supported API.
+     * A worker cannot create links.
      */
     public Optional<ChunkId> rootAt(Path extents) throws IOException {
         return SharedMaps.linkedRoot(extents).or(() -> Optional.ofNullable(addedRoots.get(extents)));
     }
 
-    /** Loads the unread rest of disks only while the condition holds. Internal: not part of the supported API. */
+    /** Loads the unread rest of disks only while the condition holds. */
     public void completeDisksWhile(BooleanSupplier condition) {
         hasSpace = condition;
     }

@@ -55,8 +55,6 @@ public final class DiskMender implements AutoCloseable {
     }
 
     /**
-     * Internal: not part of the supported API.
-     *
      * @param hasRemote whether there is a remote tier, for which readers wait instead of getting an I/O error
      */
     public DiskMender(ChunkStore store, ChunkTier source, SharedMaps maps, BooleanSupplier hasRemote)

@@ -85,14 +85,14 @@ public final class MemoryArrival implements AutoCloseable {
         this(arriving, whole, PatchedManifest.of(manifest), source, listener);
     }
 
-    /** Creates a loader for saved memory that may have patches. Internal: not part of the supported API. */
+    /** Creates a loader for saved memory that may have patches. */
     public MemoryArrival(Path arriving, Path whole, PatchedManifest content, ChunkTier source, Listener listener)
             throws IOException {
         this(arriving, List.of(new ArrivingFile.Part(0, arriving, whole)), content, source, Duration.ZERO, listener);
     }
 
     /**
-     * Creates a loader for content in several files. Internal: not part of the supported API.
+     * Creates a loader for content in several files.
      *
      * @param quiet how long no guest must have accessed a new piece before the rest is fetched
      */

@@ -16,8 +16,6 @@ import java.util.function.IntPredicate;
 /**
  * The marker file of a lazily loaded memory file, which shows its readers which pieces are present ({@code
  * docs/internals/formats-chunk.md}). Thread safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class PieceMarks implements AutoCloseable {
     /** Readers map each piece separately, and Linux limits a process to 65,530 mappings. The last piece has no end. */

@@ -12,8 +12,6 @@ import java.util.stream.IntStream;
 /**
  * Reads the list of memory pieces that one reader of a lazily loaded memory file ({@link ArrivingFile}) has accessed.
  * The VM's worker writes the list, so its content is untrusted. Not thread safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class WantedPieces {
     private final Path list;

@@ -11,8 +11,6 @@ import javax.crypto.spec.SecretKeySpec;
 /**
  * A 256-bit key that encrypts stored data with AES-GCM, or from which other keys are derived. Nonces are random, so
  * each file or object needs a derived key of its own. Direct buffers are fastest. Thread safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class DataKey {
     public static final int BYTES = 32;

@@ -9,8 +9,6 @@ import java.util.UUID;
 /**
  * Identifies the key of one file in that file's header. It is not secret.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param id the {@link DataKey#id} of the cluster's key
  */
 public record FileKey(long id, UUID salt) {

@@ -3,11 +3,7 @@ package dev.stardust.chunk.crypto;
 import dev.stardust.cluster.security.cipher.NativeCipher;
 import java.nio.ByteBuffer;
 
-/**
- * One direction of AES-256-XTS (IEEE 1619) for disk blocks. The tweak is the block's number. Not thread safe.
- *
- * <p>Internal: not part of the supported API.
- */
+/** One direction of AES-256-XTS (IEEE 1619) for disk blocks. The tweak is the block's number. Not thread safe. */
 public interface Xts {
     int BLOCK_BYTES = 4096;
 

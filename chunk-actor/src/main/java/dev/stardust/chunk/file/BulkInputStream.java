@@ -3,11 +3,7 @@ package dev.stardust.chunk.file;
 import java.io.IOException;
 import java.io.InputStream;
 
-/**
- * An input stream whose subclasses implement only the read into an array.
- *
- * <p>Internal: not part of the supported API.
- */
+/** An input stream whose subclasses implement only the read into an array. */
 public abstract class BulkInputStream extends InputStream {
     @Override
     public final int read() throws IOException {

@@ -8,8 +8,6 @@ import java.util.Map;
 /**
  * Builds the package install command that an error message suggests, for this host's package manager. Callers name the
  * Debian package, and this class translates the name for other distributions.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class HostPackages {
     private static final Path PROGRAMS = Path.of("/usr/bin");

@@ -15,8 +15,6 @@ import java.util.stream.Stream;
 /**
  * The working directory and environment that child processes get. They are the JVM's own, except in a command that was
  * given others.
- *
- * <p>Internal: not part of the supported API.
  */
 public record ProcessContext(Path directory, Map<String, String> environment) {
     public static final ProcessContext OF_JVM = new ProcessContext(Path.of(""), System.getenv());

@@ -13,8 +13,6 @@ import java.util.List;
 /**
  * A work directory that is removed when it is closed, and also when a signal stops the JVM. In that case the {@link Tool}
  * processes of the thread that created the directory are stopped first, because they write into it.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class TemporaryDirectory implements AutoCloseable {
 

@@ -81,13 +81,13 @@ public final class Tool {
         return run(debianPackage, purpose, command, null, input, watch);
     }
 
-    /** Runs a program that reads a guest's or an image's data. Internal: not part of the supported API. */
+    /** Runs a program that reads a guest's or an image's data. */
     public static String run(String debianPackage, String purpose, List<String> command, ToolSandbox sandbox)
             throws IOException {
         return run(debianPackage, purpose, command, sandbox, stdin -> {}, () -> {});
     }
 
-    /** Runs a program in a sandbox, unless that is null. Internal: not part of the supported API. */
+    /** Runs a program in a sandbox, unless that is null. */
     public static String run(
             String debianPackage, String purpose, List<String> command, ToolSandbox sandbox, Input input, Watch watch)
             throws IOException {
@@ -131,7 +131,7 @@ public final class Tool {
         read(debianPackage, purpose, command, null, output);
     }
 
-    /** Reads from a program in a sandbox, unless that is null. Internal: not part of the supported API. */
+    /** Reads from a program in a sandbox, unless that is null. */
     public static void read(
             String debianPackage, String purpose, List<String> command, ToolSandbox sandbox, Output output)
             throws IOException {

@@ -46,7 +46,7 @@ public record BuildStep(String made, String by, String comment, Boolean emptyLay
         return steps;
     }
 
-    /** Returns a history that ends with this step, without the oldest steps beyond the limits. Internal: not part of the supported API. */
+    /** Returns a history that ends with this step, without the oldest steps beyond the limits. */
     public List<BuildStep> after(List<BuildStep> earlier) {
         List<BuildStep> steps = new ArrayList<>(earlier);
         steps.add(this);
@@ -56,7 +56,7 @@ public record BuildStep(String made, String by, String comment, Boolean emptyLay
         return steps;
     }
 
-    /** Returns this step as an entry of {@code history}. Internal: not part of the supported API. */
+    /** Returns this step as an entry of {@code history}. */
     public ObjectNode toHistory() {
         ObjectNode entry = JsonNodeFactory.instance
                 .objectNode()

@@ -10,8 +10,6 @@ import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
 /**
  * A tar reader that reports truncated and damaged archives. The library's own ignores header checksums, and takes a missing or blank
  * header for the end of the archive.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class CheckedTar extends TarArchiveInputStream {
     private final InputStream source;

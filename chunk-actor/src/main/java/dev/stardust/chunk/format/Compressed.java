@@ -10,11 +10,7 @@ import java.util.regex.Pattern;
 import org.apache.commons.compress.compressors.bzip2.BZip2CompressorInputStream;
 import org.tukaani.xz.XZInputStream;
 
-/**
- * Decompresses gzip, zstd, xz and bzip2 streams, which are recognized by their first bytes.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Decompresses gzip, zstd, xz and bzip2 streams, which are recognized by their first bytes. */
 public final class Compressed {
     private static final String GZIP = "\u001f\u008b\b";
 

@@ -209,7 +209,7 @@ public final class DiskFile implements DiskData {
         return createdFromFiles;
     }
 
-    /** Gives the root of a disk that was created from files the owner and mode of its source. Internal: not part of the supported API. */
+    /** Gives the root of a disk that was created from files the owner and mode of its source. */
     public void copyRootOf(Path source) throws IOException {
         raw.close();
         Ext4Root.copy(source, path);

@@ -10,8 +10,6 @@ import java.nio.charset.StandardCharsets;
  * Carries an argument or a variable, which may be any bytes, to a guest as a string. A byte that is not part of valid
  * UTF-8 becomes one of the private-use characters U+10FE80 to U+10FEFF. The unpaired surrogates of {@link FileNames} cannot
  * serve here, because messages and the cluster state hold only valid Unicode.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class GuestText {
     private static final int BASE = 0x10FE00;

@@ -9,8 +9,6 @@ import java.util.List;
 /**
  * Selects the fields of a container image's configuration that Stardust stores only to export them again, such as
  * labels, ports, volumes and the health check. It lists the fields that are stored elsewhere, so unknown ones are kept.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class ImageMetadata {
     /** Docker's legacy builder describes its last build container in the final two. */

@@ -18,8 +18,6 @@ import java.util.Set;
  * Finds layers that were converted before, in the tables of the images that this cluster built. Only their diff ids
  * were computed from content. A new image gets such a layer only if it has the layer's tar, or if its repository has
  * supplied that tar before. Otherwise it could read a private layer by naming its diff id. Not thread safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class KnownLayers {
     private record Location(ChunkId disk, LayerTable.Layer layer) {}

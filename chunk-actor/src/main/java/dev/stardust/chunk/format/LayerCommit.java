@@ -14,8 +14,6 @@ import java.util.regex.Pattern;
 /**
  * Stores a VM's root disk as a layered image, with the guest's changes as the top layer. The image contains no file
  * system that the guest could have written: a layer is either known or written again.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class LayerCommit {
     /** The guest agent writes these for each VM. */

@@ -18,8 +18,6 @@ import java.util.zip.CRC32;
  * reaches to the end of the disk. A guest can overwrite its table, so the ids in it are only claims. The format is in
  * docs/internals/formats-layers.md.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param layers lowest first
  * @param writableOffset the offset of the ext4 file system
  */

@@ -19,8 +19,6 @@ import java.util.SortedMap;
 /**
  * Reads the files of a layered image or VM disk in the chunk store, without mounting it. Each {@code folder} is for
  * temporary files, which the caller must clean up. Not thread safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class LayeredDisk {
     private final Manifest manifest;

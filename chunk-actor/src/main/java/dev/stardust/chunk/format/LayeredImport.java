@@ -14,8 +14,6 @@ import java.util.stream.IntStream;
 /**
  * A container image that was stored as a layered disk.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param reusedLayers the number of layers that were stored already, and were not converted
  */
 public record LayeredImport(ImportResult disk, ContainerConfig config, int layers, int reusedLayers) {

@@ -10,11 +10,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.function.Supplier;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 
-/**
- * Reads the entries of an uncompressed tar, and skips unwanted content without reading it.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Reads the entries of an uncompressed tar, and skips unwanted content without reading it. */
 public final class SeekingTar implements AutoCloseable {
     /** Reads a range that lies in the tar. */
     @FunctionalInterface

@@ -2,11 +2,7 @@ package dev.stardust.chunk.http;
 
 import java.io.IOException;
 
-/**
- * A connection failed because of a proxy or a certificate. The message gives the cause and the remedy.
- *
- * <p>Internal: not part of the supported API.
- */
+/** A connection failed because of a proxy or a certificate. The message gives the cause and the remedy. */
 public final class ConnectionSetupException extends IOException {
     private static final long serialVersionUID = 1;
 

@@ -17,8 +17,6 @@ import javax.net.ssl.SSLSocketFactory;
 /**
  * Opens HTTP connections to image registries and web servers, using this host's proxy settings and private certificate
  * authorities.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class HttpAccess {
     private final Proxies proxies;

@@ -14,8 +14,6 @@ import java.util.Optional;
 /**
  * Opens connections as {@code HTTPS_PROXY}, {@code HTTP_PROXY} and {@code NO_PROXY} direct, by the rules of Docker: upper case wins
  * over lower case, and loopback is always direct.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class Proxies {
     /** Identifies Stardust in every request. */

@@ -2,11 +2,7 @@ package dev.stardust.chunk.http;
 
 import java.io.IOException;
 
-/**
- * A response that a {@link RangeReader} rejects.
- *
- * <p>Internal: not part of the supported API.
- */
+/** A response that a {@link RangeReader} rejects. */
 public final class RangeException extends IOException {
     private static final long serialVersionUID = 1;
 

@@ -16,8 +16,6 @@ import java.util.regex.Pattern;
  * Reads byte ranges of one file from an untrusted HTTP server (RFC 9110, section 14). A partial response must start at
  * the requested offset, must not exceed the requested length, and must state the same file size as the
  * first one. A body is never read beyond the caller's limit. Thread-safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class RangeReader {
     /** The length of a range that ends with the file. */

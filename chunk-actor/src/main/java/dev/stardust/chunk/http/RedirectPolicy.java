@@ -14,8 +14,6 @@ import java.util.stream.Stream;
  * The redirect policy for image registries and web servers, which prevents server-side request forgery. It applies to
  * redirects, token server URLs and upload URLs. A server may not downgrade from HTTPS to HTTP, or point to a more
  * private network than its own, because the node can reach addresses that the server cannot.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class RedirectPolicy {
     private static final Pattern NUMBERS = Pattern.compile("[0-9.]+|\\[.*]");

@@ -11,8 +11,6 @@ import java.util.Set;
 /**
  * Sends requests to a static web server. It follows the redirects that the {@link RedirectPolicy} allows, and sends
  * credentials only to the origin that the user named. Thread-safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class WebClient {
     /** The longest wait for the next bytes of a response. */

@@ -104,7 +104,7 @@ public final class DataChunker implements AutoCloseable {
         keep(offset, offset + length, manifest -> manifest.add(offset, length, id));
     }
 
-    /** Adds the stored extents of {@link Manifest.Builder#keep}. Internal: not part of the supported API. */
+    /** Adds the stored extents of {@link Manifest.Builder#keep}. */
     public void keep(Manifest base, long from, long to) throws IOException {
         int first = base.firstEndingAfter(from);
         if (from < to && first < base.count() && base.offset(first) < to) {

@@ -28,7 +28,7 @@ public interface DiskData extends AutoCloseable {
      */
     long sizeBytes() throws IOException;
 
-    /** Returns the offsets at which a chunk must end, in ascending order. Internal: not part of the supported API. */
+    /** Returns the offsets at which a chunk must end, in ascending order. */
     default long[] boundaries() throws IOException {
         return new long[0];
     }

@@ -6,7 +6,7 @@ import java.nio.ByteOrder;
 import java.util.List;
 import java.util.stream.IntStream;
 
-/** Reads stored lists of extent numbers, such as a disk's first reads. Internal: not part of the supported API. */
+/** Reads stored lists of extent numbers, such as a disk's first reads. */
 public final class ExtentLists {
     private ExtentLists() {}
 

@@ -68,7 +68,7 @@ public final class Manifest {
         return firsts[leaves.size()];
     }
 
-    /** Whether new versions share their unchanged pieces with this manifest. Internal: not part of the supported API. */
+    /** Whether new versions share their unchanged pieces with this manifest. */
     public boolean isLarge() {
         return leaves.size() > SMALL_LEAVES;
     }
@@ -144,13 +144,13 @@ public final class Manifest {
         return in.first + in.leaf.firstEndingAfter(offset - in.start);
     }
 
-    /** Returns the offset, or the start of the extent that it would cut. Internal: not part of the supported API. */
+    /** Returns the offset, or the start of the extent that it would cut. */
     public long boundaryAtOrBefore(long offset) {
         int i = firstEndingAfter(offset);
         return i < count() ? Math.min(offset, offset(i)) : offset;
     }
 
-    /** Returns the offset, or the end of the extent that it would cut. Internal: not part of the supported API. */
+    /** Returns the offset, or the end of the extent that it would cut. */
     public long boundaryAtOrAfter(long offset) {
         int i = firstEndingAfter(offset);
         return i < count() && offset(i) < offset ? end(i) : offset;
@@ -175,7 +175,7 @@ public final class Manifest {
 
     /**
      * Visits the extents whose chunk {@code other} does not have at the same offset. Does not read the pieces that both
-     * share. Internal: not part of the supported API.
+     * share.
      */
     public void forEachNotIn(Manifest other, IntConsumer extents) {
         for (int leaf = 0; leaf < leaves.size(); leaf++) {
@@ -247,14 +247,14 @@ public final class Manifest {
             return this;
         }
 
-        /** Adds all extents of {@code part}, moved to {@code offset}. Internal: not part of the supported API. */
+        /** Adds all extents of {@code part}, moved to {@code offset}. */
         public Builder addAll(long offset, Manifest part) {
             return add(part, 0, part.count() == 0 ? 0 : part.end(part.count() - 1), offset);
         }
 
         /**
          * Adds the extents of {@code base} between two offsets, neither of which may lie within an extent. The pieces of a
-         * large manifest are shared, not read. Internal: not part of the supported API.
+         * large manifest are shared, not read.
          */
         public Builder keep(Manifest base, long from, long to) {
             return add(base, from, Math.min(to, base.sizeBytes()), 0);

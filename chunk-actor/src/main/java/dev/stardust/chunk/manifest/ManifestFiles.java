@@ -8,11 +8,7 @@ import java.nio.file.Path;
 import java.util.LinkedHashSet;
 import java.util.Set;
 
-/**
- * Transfers whole files between a {@link ChunkTier} and this host. All methods block.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Transfers whole files between a {@link ChunkTier} and this host. All methods block. */
 public final class ManifestFiles {
     private static final int BATCH_CHUNKS = 1 << 16;
 

@@ -10,8 +10,6 @@ import java.util.List;
 /**
  * The extents of about one GiB of a large manifest. Versions of a disk have equal parts wherever they have not changed.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param id identifies the extents and their offsets
  * @param first the number of the first extent in the manifest
  * @param end the offset at which the part ends

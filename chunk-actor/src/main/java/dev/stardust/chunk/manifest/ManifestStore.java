@@ -33,7 +33,7 @@ public final class ManifestStore {
         return write(manifest, leaf -> false, sink);
     }
 
-    /** Like {@link #write}, for a sink that has all pieces of {@code base}. Internal: not part of the supported API. */
+    /** Like {@link #write}, for a sink that has all pieces of {@code base}. */
     public static ChunkId writeChanges(Manifest manifest, Manifest base, ChunkSink sink) throws IOException {
         return write(manifest, leaf -> manifest.sharesLeaf(leaf, base), sink);
     }
@@ -137,7 +137,7 @@ public final class ManifestStore {
 
     /**
      * Like {@link #forEach}, but lets the caller skip leaves of a large manifest, with their chunks. A leaf is a piece of
-     * level 0, and is a valid root by itself. Internal: not part of the supported API.
+     * level 0, and is a valid root by itself.
      */
     public static void forEachInLeaves(
             ChunkId root, ChunkSource source, Predicate<ChunkId> isWanted, Consumer<ChunkId> needed)

@@ -22,7 +22,7 @@ public final class PageRuns {
     /** Bytes of a page. */
     public static final int PAGE_BYTES = 4096;
 
-    /** The pages between two boundaries that no chunk crosses. Internal: not part of the supported API. */
+    /** The pages between two boundaries that no chunk crosses. */
     public static final int WINDOW_PAGES = 16;
 
     private static final int MOST_THREADS = 8;
@@ -57,7 +57,7 @@ public final class PageRuns {
     }
 
     /**
-     * Stores memory in a time that does not depend on the size of its holes. Internal: not part of the supported API.
+     * Stores memory in a time that does not depend on the size of its holes.
      *
      * @param nextPage returns the first page at or after its argument that may hold data, or -1
      */
@@ -92,7 +92,7 @@ public final class PageRuns {
     }
 
     /**
-     * Stores each of these pages as a chunk of its own, even if it is zero. Internal: not part of the supported API.
+     * Stores each of these pages as a chunk of its own, even if it is zero.
      *
      * @param pages pages beyond {@code length} are ignored
      */

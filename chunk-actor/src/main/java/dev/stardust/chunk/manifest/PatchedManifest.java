@@ -25,8 +25,6 @@ import java.util.stream.Stream;
  * so that one changed page does not replace a whole chunk. Stored as one manifest, so that code that only lists chunks
  * need not know about patches ({@code docs/internals/formats-chunk.md}).
  *
- * <p>Internal: not part of the supported API.
- *
  * @param patches has the size of {@code extents}. Each of its chunks is one page, and lies within one extent
  */
 public record PatchedManifest(Manifest extents, Manifest patches) {

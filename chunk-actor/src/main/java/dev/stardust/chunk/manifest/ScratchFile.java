@@ -11,8 +11,6 @@ import java.nio.file.Path;
 /**
  * A temporary file for metadata that is too large for the heap. It has no name, and its space is freed when this object
  * is collected or the process exits. Thread safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class ScratchFile {
     private static volatile Path directory = Path.of(System.getProperty("java.io.tmpdir"));

@@ -1,6 +1,6 @@
 package dev.stardust.chunk.manifest;
 
-/** Sums the progress of several threads. Internal: not part of the supported API. */
+/** Sums the progress of several threads. */
 public final class Tally {
     private final Progress progress;
     private final long totalBytes;

@@ -3,11 +3,7 @@ package dev.stardust.chunk.memory;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
 
-/**
- * Learns which disks are in use, in order to keep their data in memory. Implementations are thread safe.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Learns which disks are in use, in order to keep their data in memory. Implementations are thread safe. */
 public interface DiskCache {
     /** Registers a VM that is about to read a disk. May block while data is loaded. */
     void use(String user, ChunkId root, Manifest manifest);

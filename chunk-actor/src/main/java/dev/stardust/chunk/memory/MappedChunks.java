@@ -24,8 +24,6 @@ import java.util.Optional;
  *
  * <p>A worker takes a shared lock on a file, and its mapping keeps that lock. The node deletes files without a lock, so
  * nothing is counted and a crash leaks nothing. Thread safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class MappedChunks {
     /** The subdirectory of the node's shared memory. */

@@ -28,8 +28,6 @@ import org.slf4j.LoggerFactory;
  * L1: the decompressed chunks that all VMs of a host share in memory, whichever disks they belong to. A chunk is
  * admitted at its second read, so a single scan displaces nothing. The least recently used chunk is evicted first. The
  * tier is best effort: on a miss, a worker reads the segment. Thread safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class MemoryTier implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(MemoryTier.class);

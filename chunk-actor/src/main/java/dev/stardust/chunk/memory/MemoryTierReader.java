@@ -11,8 +11,6 @@ import java.util.concurrent.locks.ReentrantReadWriteLock;
 
 /**
  * A worker's access to the {@link MemoryTier}, which also finds the new cache of a restarted node. Thread safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class MemoryTierReader implements AutoCloseable {
 

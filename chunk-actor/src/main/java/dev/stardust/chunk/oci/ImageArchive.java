@@ -32,7 +32,7 @@ public final class ImageArchive {
         write(PackedImage.of(ext4, run, folder), name, file);
     }
 
-    /** Writes the archive of a layered image. Internal: not part of the supported API. */
+    /** Writes the archive of a layered image. */
     public static void write(LayeredDisk disk, JsonNode run, String name, Path folder, Path file) throws IOException {
         write(PackedImage.of(disk, run, folder), name, file);
     }

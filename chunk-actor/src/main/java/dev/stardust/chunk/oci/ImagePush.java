@@ -33,7 +33,7 @@ public final class ImagePush {
         image = PackedImage.of(ext4, run, folder);
     }
 
-    /** Packs a layered image. Internal: not part of the supported API. */
+    /** Packs a layered image. */
     public ImagePush(LayeredDisk disk, JsonNode run, Path folder) throws IOException {
         this.folder = folder;
         image = PackedImage.of(disk, run, folder);
@@ -49,7 +49,7 @@ public final class ImagePush {
         return to(source, tag, login, HttpAccess.ofProcess());
     }
 
-    /** The same with the given proxies and certificate authorities. Internal: not part of the supported API. */
+    /** The same with the given proxies and certificate authorities. */
     public Pushed to(Source source, String tag, Login login, HttpAccess access) throws IOException {
         RegistryClient registry = new RegistryClient(source, login, "pull,push", access);
         long sent = 0;

@@ -70,7 +70,7 @@ public final class RemoteImage {
         return find(reference, sources, logins, layout, HttpAccess.ofProcess());
     }
 
-    /** The same with the given proxies and certificate authorities. Internal: not part of the supported API. */
+    /** The same with the given proxies and certificate authorities. */
     public static RemoteImage find(
             Reference reference, List<Source> sources, Map<String, Login> logins, Path layout, HttpAccess access)
             throws IOException {
@@ -167,7 +167,7 @@ public final class RemoteImage {
     }
 
     /**
-     * Downloads the layers that a layered import needs. Internal: not part of the supported API.
+     * Downloads the layers that a layered import needs.
      *
      * @param known the layers to skip, or null to download all
      */

@@ -3,7 +3,7 @@ package dev.stardust.chunk.ring;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Splits lists into batches. Internal: not part of the supported API. */
+/** Splits lists into batches. */
 public final class Batches {
     private Batches() {}
 

@@ -113,17 +113,17 @@ public final class ChunkNode implements AutoCloseable {
         return full.get();
     }
 
-    /** Sets the tier below the hosts' stores. Internal: not part of the supported API. */
+    /** Sets the tier below the hosts' stores. */
     public void setRemote(RemoteTier tier) {
         remote = tier;
     }
 
-    /** Returns the tier below the hosts' stores. Internal: not part of the supported API. */
+    /** Returns the tier below the hosts' stores. */
     public Optional<RemoteTier> remote() {
         return Optional.ofNullable(remote).filter(RemoteTier::isInUse);
     }
 
-    /** Returns a test for the chunks whose first live owner is this host now. Internal: not part of the supported API. */
+    /** Returns a test for the chunks whose first live owner is this host now. */
     public Predicate<ChunkId> firstOwnerTest() {
         HashRing now = currentRing();
         BitSet shards = new BitSet();
@@ -133,7 +133,7 @@ public final class ChunkNode implements AutoCloseable {
         return id -> shards.get(shardOf(id));
     }
 
-    /** Returns this host's copy of a chunk if it is intact. Internal: not part of the supported API. */
+    /** Returns this host's copy of a chunk if it is intact. */
     public Optional<StoredChunk> readLocal(ChunkId id) throws IOException {
         try {
             Optional<StoredChunk> chunk = store.getStored(id);
@@ -153,7 +153,7 @@ public final class ChunkNode implements AutoCloseable {
 
     /**
      * Returns verified chunks from anywhere in the cluster, without adding those of other hosts to this host's store.
-     * Blocks. Internal: not part of the supported API.
+     * Blocks.
      */
     public List<StoredChunk> read(List<ChunkId> ids) throws IOException {
         Map<ChunkId, StoredChunk> found = new ConcurrentHashMap<>();
@@ -185,8 +185,7 @@ public final class ChunkNode implements AutoCloseable {
     }
 
     /**
-     * Fetches chunks into this host's store, and returns those that no live host and no bucket has. Blocks. Internal: not
-     * part of the supported API.
+     * Fetches chunks into this host's store, and returns those that no live host and no bucket has. Blocks.
      *
      * @throws IOException if that is unknown, because a host or the bucket does not respond
      */
@@ -251,7 +250,7 @@ public final class ChunkNode implements AutoCloseable {
         blocking.shutdown();
     }
 
-    /** Returns this host's id. Internal: not part of the supported API. */
+    /** Returns this host's id. */
     public String host() {
         return host;
     }
@@ -280,7 +279,7 @@ public final class ChunkNode implements AutoCloseable {
         return inbox;
     }
 
-    /** Returns the host's bandwidth budget. Internal: not part of the supported API. */
+    /** Returns the host's bandwidth budget. */
     public BandwidthBudget budget() {
         return budgets.shared();
     }
@@ -335,7 +334,7 @@ public final class ChunkNode implements AutoCloseable {
         return order;
     }
 
-    /** Returns the size of this host's copies of these chunks. Internal: not part of the supported API. */
+    /** Returns the size of this host's copies of these chunks. */
     public long storedBytes(Collection<ChunkId> ids) throws IOException {
         long bytes = 0;
         for (ChunkId id : ids) {
@@ -349,7 +348,7 @@ public final class ChunkNode implements AutoCloseable {
         misplaced.set(true);
     }
 
-    /** Returns whether a chunk's owners may have missed a write since the last call. Internal: not part of the supported API. */
+    /** Returns whether a chunk's owners may have missed a write since the last call. */
     public boolean takeMisplaced() {
         return misplaced.getAndSet(false);
     }

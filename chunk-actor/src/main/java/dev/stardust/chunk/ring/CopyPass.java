@@ -92,7 +92,7 @@ public final class CopyPass {
 
     /**
      * Returns those of this host's chunks that belong on other hosts only, once each of these hosts has verified its
-     * copy. Internal: not part of the supported API.
+     * copy.
      */
     public List<ChunkId> verifiedSurplus(List<ChunkId> ids) throws IOException {
         Map<Integer, Boolean> foreign = new HashMap<>();

@@ -68,7 +68,7 @@ public final class RingTier implements ChunkTier {
         return new FetchJob(node, ids, store::put).run();
     }
 
-    /** Like {@link #bring}, but asks no {@link Supply} of this host. Internal: not part of the supported API. */
+    /** Like {@link #bring}, but asks no {@link Supply} of this host. */
     public CompletableFuture<FetchReport> bringWithoutSupplies(Collection<ChunkId> ids) {
         return new FetchJob(node, ids, store::put).runWithoutSupplies();
     }
@@ -117,7 +117,7 @@ public final class RingTier implements ChunkTier {
         return sink.put(id, raw);
     }
 
-    /** Verifies a chunk in its stored form, and writes it. Internal: not part of the supported API. */
+    /** Verifies a chunk in its stored form, and writes it. */
     public void put(StoredChunk chunk) throws IOException {
         sink.put(chunk);
     }

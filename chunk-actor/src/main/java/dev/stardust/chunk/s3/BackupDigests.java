@@ -5,8 +5,6 @@ import java.io.IOException;
 /**
  * The digests of the plain backups that this cluster wrote, kept outside the bucket. Encryption also authenticates a
  * backup, so only these backups may be encrypted later. Methods block.
- *
- * <p>Internal: not part of the supported API.
  */
 public interface BackupDigests {
     /** Returns a backup's digest, or an empty string. */

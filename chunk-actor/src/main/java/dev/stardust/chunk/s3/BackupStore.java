@@ -25,8 +25,6 @@ import java.util.regex.Pattern;
 /**
  * Creates, reads and deletes the backups in a repository. A backup's object is written after its chunks, so a backup
  * that is listed can be restored. Methods block. Not thread safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class BackupStore {
     /** Ends the name of a backup that lacks some unreadable objects. */

@@ -11,8 +11,6 @@ import java.util.Optional;
 /**
  * The objects below one prefix of an S3-compatible bucket. Keys are relative to that prefix. All methods block, retry
  * transient failures a few times, and are thread safe. Returned bytes are not verified.
- *
- * <p>Internal: not part of the supported API.
  */
 public interface Bucket {
     /** An entry of a listing. */

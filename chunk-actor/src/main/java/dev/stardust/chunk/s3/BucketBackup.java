@@ -23,8 +23,6 @@ import java.util.zip.GZIPOutputStream;
  * The content of a backup object. Its roots are listed apart from the state, so that garbage collection does not depend
  * on the version that wrote the state.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param chunks the roots that are single chunks
  * @param state the description of the cluster, which this package does not interpret
  */

@@ -21,8 +21,6 @@ import java.util.concurrent.ConcurrentHashMap;
  * One garbage collection of a cluster's repositories. It deletes packs without live chunks, and rewrites packs that are
  * partly garbage, small, or not yet encrypted. A pack is deleted only after each of its live chunks has been read back
  * from another pack. It stops at any root that it cannot read.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class BucketCollection {
     private static final int MIN_LIVE_PERCENT = 75;

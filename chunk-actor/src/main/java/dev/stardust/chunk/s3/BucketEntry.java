@@ -5,8 +5,6 @@ import dev.stardust.chunk.manifest.Sha256;
 /**
  * A repository that the cluster uses, as recorded in the cluster state.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param cluster the id of the cluster that wrote the repository
  * @param backup the name of the backup that is being restored; otherwise empty
  * @param downloaded the number of chunks that have been copied to the hosts

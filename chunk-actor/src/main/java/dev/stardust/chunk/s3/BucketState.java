@@ -22,8 +22,6 @@ import java.util.stream.Stream;
 /**
  * The entries about buckets in the cluster state. They are JSON strings under {@code settings/}, which older nodes
  * ignore. Methods that throw IOException block.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class BucketState implements CollectionFence, BackupDigests {
     public static final String PREFIX = "settings/bucket/";

@@ -43,8 +43,6 @@ import org.slf4j.LoggerFactory;
  * A host's access to the cluster's buckets. It uploads and evicts to the bucket in the host's settings. It reads from
  * every bucket that the cluster state lists as a source, so evicted chunks stay readable on a host without that
  * setting. A host without buckets or credentials never loads the AWS SDK.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class BucketTier implements RemoteTier, AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(BucketTier.class);

@@ -11,8 +11,6 @@ import java.util.stream.Stream;
 /**
  * A location in an object store: {@code s3://BUCKET[/PREFIX][?endpoint=URL&region=REGION]}.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param prefix without a leading or trailing slash; may be empty
  * @param endpoint the server's URL; empty for Amazon S3
  */

@@ -9,8 +9,6 @@ import java.util.Set;
  *
  * <p>A collection deletes only packs that it has condemned, and can condemn packs only while it holds the fence. Nobody
  * relies on a condemned pack, so a deletion is safe however late it reaches the server.
- *
- * <p>Internal: not part of the supported API.
  */
 public interface CollectionFence {
     /** The fence at one point in time. {@code condemned} covers all buckets, because two URLs may name the same one. */

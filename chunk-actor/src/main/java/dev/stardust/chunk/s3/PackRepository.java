@@ -28,8 +28,6 @@ import java.util.stream.Stream;
 /**
  * The packs of one cluster in a bucket, below {@code clusters/ID/}. The bucket is the only record of them: a node builds
  * its index from a listing, so a crash leaves nothing to repair. Thread safe; methods block.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class PackRepository implements AutoCloseable {
     static final String CLUSTERS = "clusters/";

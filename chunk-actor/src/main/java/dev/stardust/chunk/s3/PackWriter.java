@@ -4,11 +4,7 @@ import dev.stardust.chunk.chunk.StoredChunk;
 import java.io.IOException;
 import java.util.concurrent.atomic.AtomicLong;
 
-/**
- * Collects chunks into packs, and uploads each pack while it fills the next one. Thread safe.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Collects chunks into packs, and uploads each pack while it fills the next one. Thread safe. */
 public final class PackWriter implements AutoCloseable {
     private static final int CONCURRENT_UPLOADS = 2;
 

@@ -7,11 +7,7 @@ import java.util.Collection;
 import java.util.concurrent.Executor;
 import java.util.concurrent.Semaphore;
 
-/**
- * Runs a limited number of blocking transfers at a time, and starts none after the first failure.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Runs a limited number of blocking transfers at a time, and starts none after the first failure. */
 public final class Transfers implements AutoCloseable {
     private static final int DEFAULT_LIMIT = 8;
     /** Threads are reused, because each has its own codec buffers. */

@@ -33,8 +33,6 @@ import java.util.stream.Stream;
  * move copies the chunk, syncs the copy and verifies it on the device. It then switches the index and the readers to the
  * copy, and frees the original last. A crash may leave two copies, of which the next move keeps one. Thread safe; must
  * not be in use when the store closes.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class ChunkMover {
     private final ChunkStore store;

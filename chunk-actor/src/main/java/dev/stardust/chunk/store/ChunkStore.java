@@ -112,37 +112,36 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         return zstdLevel;
     }
 
-    /** Encrypts all new records, and unlocks the encrypted ones. Internal: not part of the supported API. */
+    /** Encrypts all new records, and unlocks the encrypted ones. */
     public void encryptWith(DataKey key) throws IOException {
         ledger.encryptWith(key);
     }
 
-    /** Returns the key of {@link #encryptWith}. Internal: not part of the supported API. */
+    /** Returns the key of {@link #encryptWith}. */
     public Optional<DataKey> key() {
         return segments.key();
     }
 
-    /** Returns whether the store needs a key. Internal: not part of the supported API. */
+    /** Returns whether the store needs a key. */
     public boolean isEncrypted() {
         return segments.isEncrypted();
     }
 
-    /** Returns the size of the unencrypted segments. Internal: not part of the supported API. */
+    /** Returns the size of the unencrypted segments. */
     public long plainBytes() {
         return mover.plainBytes();
     }
 
-    /** Internal: not part of the supported API. */
     public ChunkMover mover() {
         return mover;
     }
 
-    /** Returns the host's read statistics. Internal: not part of the supported API. */
+    /** Returns the host's read statistics. */
     public TierReads reads() {
         return reads;
     }
 
-    /** Reports each chunk whose content this process reads. Internal: not part of the supported API. */
+    /** Reports each chunk whose content this process reads. */
     public void onRead(Consumer<ChunkId> listener) {
         lookup.onRead(listener);
     }
@@ -228,7 +227,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         return locate(id, true);
     }
 
-    /** The position of a chunk's record. Internal: not part of the supported API. */
+    /** The position of a chunk's record. */
     public record Place(int segment, int offset) {
         public static Place of(ChunkLocation at) {
             return new Place(at.segment(), at.offset());
@@ -237,7 +236,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
 
     /**
      * Like {@link #locateToKeep}, but normally reads nothing from the disk. A damaged record, or one of another chunk with
-     * the same fingerprint, is then noticed only when the chunk is read. Internal: not part of the supported API.
+     * the same fingerprint, is then noticed only when the chunk is read.
      */
     public Optional<Place> placeToKeep(ChunkId id) throws IOException {
         long place = index.find(id, 0);
@@ -488,7 +487,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         return scrubber.report();
     }
 
-    /** Like {@link #scrub}, for one segment, which may be gone. Internal: not part of the supported API. */
+    /** Like {@link #scrub}, for one segment, which may be gone. */
     public ScrubReport scrubSegment(int number, Pace pace) throws IOException {
         Scrubber scrubber = new Scrubber(this, index, pace);
         sync();

@@ -17,7 +17,7 @@ public interface ChunkTier extends ChunkSource, ChunkSink, ChunkReader {
     /** Returns whether the chunk is available without fetching. If so, a running garbage collection will keep it. */
     boolean has(ChunkId id) throws IOException;
 
-    /** Like {@link #has}, but may trust an index, and so count a damaged chunk. Internal: not part of the supported API. */
+    /** Like {@link #has}, but may trust an index, and so count a damaged chunk. */
     default boolean seemsToHave(ChunkId id) throws IOException {
         return has(id);
     }

@@ -6,8 +6,6 @@ import java.util.stream.Stream;
 
 /**
  * Maps chunk fingerprints to non-zero values, outside the Java heap, with 19 to 24 bytes for each. Not thread safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class FingerprintMap implements AutoCloseable {
     @FunctionalInterface

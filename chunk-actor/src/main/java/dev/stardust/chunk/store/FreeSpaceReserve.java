@@ -6,8 +6,6 @@ import java.nio.file.Path;
 /**
  * The free-space reserve for temporary files: stops downloads and conversions before they fill the host's disk. It is
  * larger than the reserve for guest writes, so that temporary files do not block guests.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class FreeSpaceReserve {
     private static final long RESERVE_BYTES = 256L << 20;

@@ -5,8 +5,6 @@ import java.io.IOException;
 /**
  * Finds the holes of one file for a reader that advances in small steps. {@code SEEK_HOLE} takes time in proportion to
  * the data before the hole, so asking the kernel at each step is quadratic. Not thread safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class HoleFinder {
     private long dataFrom;

@@ -143,7 +143,7 @@ public class NativeFile implements AutoCloseable {
         access.sync();
     }
 
-    /** Starts to write a range to the disk, so that a later {@link #sync} is short. Internal: not part of the supported API. */
+    /** Starts to write a range to the disk, so that a later {@link #sync} is short. */
     public void startWriteback(long position, long length) throws IOException {
         access.startWriteback(position, length);
     }

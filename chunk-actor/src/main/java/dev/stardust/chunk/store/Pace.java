@@ -26,7 +26,7 @@ public final class Pace {
         }
     }
 
-    /** Removes the limit. May be called from any thread. Internal: not part of the supported API. */
+    /** Removes the limit. May be called from any thread. */
     public void lift() {
         lifted = true;
     }

@@ -6,11 +6,7 @@ import java.util.Collection;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
-/**
- * A tier below the hosts' own stores, such as a bucket. Implementations are thread safe.
- *
- * <p>Internal: not part of the supported API.
- */
+/** A tier below the hosts' own stores, such as a bucket. Implementations are thread safe. */
 public interface RemoteTier {
     /**
      * The state of a remote tier as one host sees it.

@@ -10,8 +10,6 @@ import java.nio.file.Path;
 /**
  * The directories that hold a store's segments. Each has its own range of segment numbers, so a number alone locates a
  * file. The store's own directory has a symbolic link to each of the others.
- *
- * <p>Internal: not part of the supported API.
  */
 public enum SegmentDirectory {
     /** The store's own directory, which every worker can read. It is L2 unless L2 has another directory. */

@@ -37,7 +37,7 @@ public final class SegmentReader implements AutoCloseable {
         this(folder, store, Optional::empty);
     }
 
-    /** Also reads encrypted segments. Internal: not part of the supported API. */
+    /** Also reads encrypted segments. */
     public SegmentReader(Path folder, UUID store, Supplier<Optional<DataKey>> key) {
         keys = new SegmentKeys(store, key);
         this.folder = folder;
@@ -66,7 +66,7 @@ public final class SegmentReader implements AutoCloseable {
         ChunkCodec.decode(chunk, address);
     }
 
-    /** Whether a tier's directory is closed to this process. Internal: not part of the supported API. */
+    /** Whether a tier's directory is closed to this process. */
     public boolean isOutOfReach(int segment) {
         SegmentDirectory directory = SegmentDirectory.of(segment);
         return directory != SegmentDirectory.MAIN

@@ -2,11 +2,7 @@ package dev.stardust.chunk.store;
 
 import java.util.Locale;
 
-/**
- * The places from which a host reads chunks, fastest first.
- *
- * <p>Internal: not part of the supported API.
- */
+/** The places from which a host reads chunks, fastest first. */
 public enum TierLevel {
     L1,
     L2,

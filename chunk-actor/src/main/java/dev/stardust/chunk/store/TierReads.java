@@ -4,11 +4,7 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.stream.IntStream;
 
-/**
- * A latency histogram of the chunk reads from each tier. Workers send theirs to the node. Thread safe.
- *
- * <p>Internal: not part of the supported API.
- */
+/** A latency histogram of the chunk reads from each tier. Workers send theirs to the node. Thread safe. */
 @SuppressWarnings("EnumOrdinal")
 public final class TierReads {
     /** The upper bounds of the buckets in microseconds. One more bucket has no bound. */

@@ -31,8 +31,6 @@ import java.util.stream.LongStream;
  * Moves a host's hot chunks up, and its cold or excess chunks down, least recently used first. It also empties
  * directories that are no longer configured, and rewrites the plain segments of an encrypted store. It has no thread
  * and no clock of its own. One thread calls {@link #pass}; the other methods are thread safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class TierBalancer {
     /** About 64 MiB, which is how long garbage collection waits for a move. */

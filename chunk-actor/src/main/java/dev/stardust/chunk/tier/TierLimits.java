@@ -3,8 +3,6 @@ package dev.stardust.chunk.tier;
 /**
  * When chunks move down.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param l2Bytes the size of L2; 0 for that of its file system
  * @param highPercent the usage above which chunks move down
  * @param lowPercent the usage at which they stop moving

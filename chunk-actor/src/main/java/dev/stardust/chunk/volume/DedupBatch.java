@@ -5,8 +5,6 @@ import java.util.List;
 /**
  * The part of a disk that one deduplication pass converts into chunks.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param id identifies the batch when it is committed
  * @param ground the disk's lowest layer
  * @param top the disk's highest layer

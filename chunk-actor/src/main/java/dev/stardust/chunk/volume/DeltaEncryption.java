@@ -17,8 +17,6 @@ import java.util.function.BooleanSupplier;
  * Converts a plain delta file: writes an encrypted copy next to it, and renames the copy over it. After a crash the
  * file is complete, in one form or the other. Deleting the copy cancels the conversion, also from another process. Not
  * thread safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class DeltaEncryption implements AutoCloseable {
     /** The end of a copy's file name. */

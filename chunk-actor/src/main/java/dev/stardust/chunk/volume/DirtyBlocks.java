@@ -7,8 +7,6 @@ import java.util.function.LongConsumer;
 
 /**
  * A set of block numbers, as a bitmap whose pages are allocated when they get their first member. Not thread safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class DirtyBlocks {
     private static final int PAGE_WORDS = DeltaFormat.PAGE_WORDS;

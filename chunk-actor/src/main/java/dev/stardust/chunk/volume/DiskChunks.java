@@ -3,8 +3,6 @@ package dev.stardust.chunk.volume;
 /**
  * The manifests below the deltas of a disk. Two disks with equal values differ only in the blocks of their deltas.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param ground the disk's original manifest, or that of its latest snapshot
  * @param overlay the manifest of its deduplicated writes; null if there are none
  */

@@ -14,8 +14,6 @@ import java.util.concurrent.TimeUnit;
  * selects} a batch, the node {@linkplain OverlaySealer seals} it into a new overlay, and the owner {@linkplain #commit
  * commits} that overlay. The new overlay differs from the old one only where a delta hides both, so the disk's content
  * is the same after every step, and a pass can be abandoned at any point. Thread safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class DiskDeduplication {
     /** At this size, about 2 TiB, the overlay takes no new blocks. */

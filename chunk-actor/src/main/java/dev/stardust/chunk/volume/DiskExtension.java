@@ -21,8 +21,6 @@ import java.util.OptionalLong;
  * that has the disk open calls {@link MachineDisk#extend}, and {@link #finish} puts the maps in place. The header of
  * layer 0 decides whether the disk has grown, also after a crash. Methods block.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param chunks has the disk's manifests, and gets the larger ones
  */
 public record DiskExtension(ChunkTier chunks, SharedMaps maps) {

@@ -5,8 +5,6 @@ import dev.stardust.chunk.chunk.ChunkId;
 /**
  * Reports which parts of a worker's disk are still chunks of its image. Written data counts as private even after it
  * was deduplicated, because the progress of deduplication depends on other VMs. Thread safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class DiskOrigin {
     /** Bounds the work for one part. */

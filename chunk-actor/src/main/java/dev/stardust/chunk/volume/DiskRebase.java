@@ -17,7 +17,7 @@ import java.util.OptionalLong;
  * Rebases a disk that no VM is using onto another manifest, which may be larger, and keeps its content. A manifest that
  * only adds zeros causes a {@link DiskExtension}. Otherwise all blocks that differ from it are copied into one new
  * layer. After a crash the disk is the old one or, after {@link
- * #finish}, the new one. Internal: not part of the supported API.
+ * #finish}, the new one.
  */
 public final class DiskRebase {
     /** The suffix of the new files. */

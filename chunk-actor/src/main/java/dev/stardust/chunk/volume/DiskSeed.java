@@ -17,8 +17,6 @@ import java.util.List;
  * Gives an incoming disk the content that this host can provide by itself: chunks, and the delta of an earlier copy.
  * The sender then corrects the blocks that differ. Methods block.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param chunks provides the manifests that are passed in, and their chunks
  */
 public record DiskSeed(SharedMaps maps, ChunkTier chunks) {

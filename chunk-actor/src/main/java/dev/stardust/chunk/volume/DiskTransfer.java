@@ -6,11 +6,7 @@ import dev.stardust.cluster.retry.RetryPolicy;
 import java.io.IOException;
 import java.util.List;
 
-/**
- * The operations with which a disk is copied to a host that has its {@link DiskChunks}. Thread safe.
- *
- * <p>Internal: not part of the supported API.
- */
+/** The operations with which a disk is copied to a host that has its {@link DiskChunks}. Thread safe. */
 public final class DiskTransfer {
     private static final int BLOCK_BYTES = DeltaFormat.BLOCK_BYTES;
     private static final int COPIED_BLOCKS = 64;

@@ -7,7 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /**
- * The space of one disk, which may be in use. Internal: not part of the supported API.
+ * The space of one disk, which may be in use.
  *
  * @param logicalBytes the data that a sparse copy of the disk would hold, as of its last flush
  * @param deltaBytes the space that its delta files take

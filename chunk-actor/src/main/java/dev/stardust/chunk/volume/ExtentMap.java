@@ -103,7 +103,7 @@ public final class ExtentMap implements Extents {
         return sizeBytes;
     }
 
-    /** Whether the map was opened through a link to a shared map. Internal: not part of the supported API. */
+    /** Whether the map was opened through a link to a shared map. */
     public boolean isLinked() {
         return linked;
     }
@@ -118,7 +118,7 @@ public final class ExtentMap implements Extents {
         return root;
     }
 
-    /** Reads the disk's manifest. A disk of zeros has none in the store. Internal: not part of the supported API. */
+    /** Reads the disk's manifest. A disk of zeros has none in the store. */
     public Manifest readManifest(ChunkSource source) throws IOException {
         return root.isZero() ? Manifest.builder(sizeBytes).build() : ManifestStore.read(root, source);
     }
@@ -210,7 +210,7 @@ public final class ExtentMap implements Extents {
         return opened(part).location(i - firsts[part]);
     }
 
-    /** Returns the chunk of an extent. Internal: not part of the supported API. */
+    /** Returns the chunk of an extent. */
     public ChunkId id(int i) {
         int part = partOf(i);
         return opened(part).id(i - firsts[part]);

@@ -229,7 +229,7 @@ public final class MachineDisk implements Volume {
         }
     }
 
-    /** Starts to write the changes to the host's disk, so that a later {@link #flush} is short. Internal: not part of the supported API. */
+    /** Starts to write the changes to the host's disk, so that a later {@link #flush} is short. */
     public synchronized void startWriteback() throws IOException {
         top.startWriteback();
     }
@@ -310,7 +310,6 @@ public final class MachineDisk implements Volume {
     /**
      * Frees the space that a rebase has left, which can take a second for each GiB. All other operations can run meanwhile.
      * After a crash, the next writer frees the rest.
-     * Internal: not part of the supported API.
      */
     public void freeSpace() throws IOException {
         while (firstLayer().freeSome()) {
@@ -318,7 +317,7 @@ public final class MachineDisk implements Volume {
         }
     }
 
-    /** Like {@link #rebase}, but leaves the slow part to {@link #freeSpace} or {@link #close}. Internal: not part of the supported API. */
+    /** Like {@link #rebase}, but leaves the slow part to {@link #freeSpace} or {@link #close}. */
     public void rebaseKeepingSpace(int layer) throws IOException {
         synchronized (maintenanceLock) {
             OverlaidVolume chunks = new OverlaidVolume(grounds.open(ExtentMap.open(files.extents(layer))));
@@ -385,7 +384,7 @@ public final class MachineDisk implements Volume {
     /**
      * Adds zeros at the end of the disk, without copying any data. {@link DiskExtension} must have staged the extent
      * maps for that size, and must finish afterwards. The disk must not be frozen meanwhile. Does nothing if it is
-     * large enough. Internal: not part of the supported API.
+     * large enough.
      */
     public void extend(long largerBytes) throws IOException {
         synchronized (maintenanceLock) {
@@ -564,7 +563,7 @@ public final class MachineDisk implements Volume {
         writtenBlocks().forEach(consumer);
     }
 
-    /** Returns the blocks of {@link #forEachWritten}. Internal: not part of the supported API. */
+    /** Returns the blocks of {@link #forEachWritten}. */
     public DirtyBlocks writtenBlocks() {
         synchronized (maintenanceLock) {
             DirtyBlocks written = unsealedBlocks();

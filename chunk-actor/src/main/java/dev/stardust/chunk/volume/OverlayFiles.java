@@ -15,8 +15,6 @@ import java.util.stream.Stream;
  * and the delta of a layer. The node writes each generation's map. The process that holds the disk's lock activates it
  * by creating an empty marker, so a map from a cancelled pass is never read.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param delta the delta file of layer 0
  * @param generation counts from 1 within the layer
  */

@@ -13,8 +13,6 @@ import java.util.Optional;
 /**
  * Converts a {@link DedupBatch} into the manifest of a disk's next overlay. Unlike in the result of a {@link Sealer}, a
  * gap in that manifest shows the image, not zeros.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class OverlaySealer {
     private static final int WINDOW_BYTES = 1 << 20;

@@ -33,8 +33,6 @@ import org.slf4j.LoggerFactory;
  * change through their read-only mapping. Updates are not synced, so a map is refreshed before each use. The maps of large
  * manifests share their equal parts, and a part is refreshed only before its first use by this process. Thread safe;
  * methods block.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class SharedMaps {
     private static final Logger LOG = LoggerFactory.getLogger(SharedMaps.class);

@@ -8,8 +8,6 @@ import java.io.IOException;
 /**
  * A worker's read-only disk. It reads each chunk from the host's memory tier or else from its segment, and reports the
  * read, so that the node can tell hot chunks from cold ones.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class TieredVolume extends ExtentVolume {
     /** Receives reads on the reading thread. Successive reads of one chunk count once. */

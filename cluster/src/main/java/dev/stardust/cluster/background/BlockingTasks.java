@@ -7,11 +7,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 
-/**
- * Runs tasks that block or throw {@link IOException} on an executor, and returns their results as stages.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Runs tasks that block or throw {@link IOException} on an executor, and returns their results as stages. */
 public record BlockingTasks(Executor executor) {
     /** A task with a result. */
     @FunctionalInterface

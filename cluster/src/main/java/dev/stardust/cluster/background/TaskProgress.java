@@ -3,7 +3,7 @@ package dev.stardust.cluster.background;
 import java.io.IOException;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** The progress of one long task, which can also be asked to stop. Thread-safe. Internal: not part of the supported API. */
+/** The progress of one long task, which can also be asked to stop. Thread-safe. */
 public final class TaskProgress {
     private final AtomicLong doneBytes = new AtomicLong();
     private volatile long totalBytes;

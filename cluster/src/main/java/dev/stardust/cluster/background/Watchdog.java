@@ -7,7 +7,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 
-/** Fails work that has stopped making progress, however long it has taken so far. Internal: not part of the supported API. */
+/** Fails work that has stopped making progress, however long it has taken so far. */
 public final class Watchdog {
     private static final int PROBES_PER_LIMIT = 8;
 

@@ -96,7 +96,7 @@ public final class EventLog implements AutoCloseable {
         append(kind, name, text, by, vmId, null);
     }
 
-    /** Records an API request. A VM may have no id yet. Internal: not part of the supported API. */
+    /** Records an API request. A VM may have no id yet. */
     public void addRequest(String name, String text, String by, String vmId, boolean aboutVm) {
         append("request", name, text, by, vmId, aboutVm);
     }

@@ -9,8 +9,6 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
 /**
  * The actor, at {@code /user/event-watch}, that lets other hosts wait for this host's next event instead of polling.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class EventWatch {
     public static final String NAME = "event-watch";

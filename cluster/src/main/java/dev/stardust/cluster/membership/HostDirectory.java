@@ -165,7 +165,7 @@ public final class HostDirectory implements HostVerdicts {
         }
     }
 
-    /** Returns the address in a host's entry, or empty if it is invalid. Internal: not part of the supported API. */
+    /** Returns the address in a host's entry, or empty if it is invalid. */
     public static Optional<HostAddress> parse(Entry entry) {
         try {
             JsonNode address = read(entry).path("address");

@@ -22,14 +22,14 @@ public final class ClusterException extends RuntimeException {
         this.code = Objects.requireNonNull(code, "code");
     }
 
-    /** Creates an error with an exact cause, which may be null. Internal: not part of the supported API. */
+    /** Creates an error with an exact cause, which may be null. */
     public static ClusterException detailed(ErrorCode code, String message, ErrorDetail detail) {
         ClusterException error = new ClusterException(code, message);
         error.detail = detail;
         return error;
     }
 
-    /** Returns the exact cause, or null. Internal: not part of the supported API. */
+    /** Returns the exact cause, or null. */
     public ErrorDetail detail() {
         return detail;
     }

@@ -7,8 +7,7 @@ import java.util.Locale;
 import java.util.stream.Stream;
 
 /**
- * The exact cause of an error, for a caller that must tell it from others with the same {@link ErrorCode}. Internal: not
- * part of the supported API.
+ * The exact cause of an error, for a caller that must tell it from others with the same {@link ErrorCode}.
  *
  * @param options for {@code RESTART_NEEDED}, the command-line options that the repeated request needs; otherwise null
  */

@@ -78,7 +78,7 @@ public final class LeaseKeeper implements AutoCloseable {
         return start(registry, hostId, bootId, state -> new LeaseLength(ttlMs, List.of()), clockNs, listener);
     }
 
-    /** Keeps a lease whose length depends on the cluster state. Internal: not part of the supported API. */
+    /** Keeps a lease whose length depends on the cluster state. */
     public static LeaseKeeper start(
             Registry registry,
             String hostId,

@@ -52,7 +52,7 @@ public final class LeaseKeeperCore {
         this.requestIds = requestIds;
     }
 
-    /** Sets the length of the lease. A change makes the next tick renew. Internal: not part of the supported API. */
+    /** Sets the length of the lease. A change makes the next tick renew. */
     public void use(LeaseLength next) {
         started &= next.equals(length);
         length = next;

@@ -3,7 +3,7 @@ package dev.stardust.cluster.registry;
 import java.util.List;
 
 /**
- * The length that a host's lease should have. Internal: not part of the supported API.
+ * The length that a host's lease should have.
  *
  * @param conditions hold until the length is changed. They keep a delayed renewal from shortening a lease that has been
  *     confirmed for longer since

@@ -104,7 +104,7 @@ public final class RaftRegistry implements Registry, AutoCloseable {
         return start(settings, credentials, StateCipher.NONE);
     }
 
-    /** Starts a peer that can store encrypted state. Internal: not part of the supported API. */
+    /** Starts a peer that can store encrypted state. */
     public static RaftRegistry start(RaftSettings settings, Credentials credentials, StateCipher cipher)
             throws IOException {
         return new RaftRegistry(settings, credentials, cipher);
@@ -297,7 +297,7 @@ public final class RaftRegistry implements Registry, AutoCloseable {
     }
 
     /**
-     * Sets the source of the peers' current Raft addresses, which must not block. A peer without one is reached where it joined. Internal: not part of the supported API.
+     * Sets the source of the peers' current Raft addresses, which must not block. A peer without one is reached where it joined.
      */
     public void useAddresses(Function<String, Optional<String>> byPeerId) {
         host.useAddresses(byPeerId);

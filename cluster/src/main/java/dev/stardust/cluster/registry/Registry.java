@@ -24,7 +24,7 @@ public interface Registry {
 
     /**
      * Like {@link #commit}, for a transaction that only renews a lease. It may share a log entry with other renewals, and
-     * may apply more than once. Internal: not part of the supported API.
+     * may apply more than once.
      */
     default CompletionStage<TxnResult> renew(Txn renewal) {
         return commit(renewal);

@@ -2,11 +2,7 @@ package dev.stardust.cluster.registry;
 
 import java.io.IOException;
 
-/**
- * Encrypts the Raft log, the snapshots and the backups of the cluster state. Thread-safe.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Encrypts the Raft log, the snapshots and the backups of the cluster state. Thread-safe. */
 public interface StateCipher {
     /** The entry that exists from the start of a cluster's encryption. Every peer has the key by then. */
     String ENTRY = "settings/cluster-key-encryption";

@@ -9,11 +9,7 @@ import java.util.UUID;
 import java.util.stream.Stream;
 import org.apache.ratis.proto.RaftProtos;
 
-/**
- * Reads the last applied Raft configuration without starting a peer.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Reads the last applied Raft configuration without starting a peer. */
 public final class StoredPeers {
     private StoredPeers() {}
 

@@ -96,7 +96,7 @@ public final class HashRing {
         return order;
     }
 
-    /** Returns the zones of the members. Internal: not part of the supported API. */
+    /** Returns the zones of the members. */
     public Zones zones() {
         return zones;
     }

@@ -41,7 +41,7 @@ public final class RingMembership {
         });
     }
 
-    /** Sets the number of replicas and the zones of the members. Internal: not part of the supported API. */
+    /** Sets the number of replicas and the zones of the members. */
     public CompletionStage<RingSnapshot> store(int replicas, Map<String, String> zones) {
         return change("changing the placement of chunks", ring -> ring.storing(replicas, zones));
     }

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The failure zones of hosts. A host without a zone counts as a zone of its own. Internal: not part of the supported API.
+ * The failure zones of hosts. A host without a zone counts as a zone of its own.
  *
  * @param byHost the zone of each host that has one, by host id
  */

@@ -17,7 +17,7 @@ import javax.net.ssl.X509TrustManager;
 
 /**
  * The TLS context of a node's HTTP API. A client that asks for a name of the operator's certificate gets that one, and all
- * others get the node's. Internal: not part of the supported API.
+ * others get the node's.
  */
 public final class ApiTls extends X509ExtendedKeyManager {
     private final Credentials node;

@@ -124,7 +124,7 @@ public record Authority(X509Certificate certificate, PrivateKey key) {
 
     /**
      * Returns the certificate of a successor as this CA signs it, as PEM. With it in a node's chain, clients that still trust
-     * this CA keep working for that time. Internal: not part of the supported API.
+     * this CA keep working for that time.
      */
     public String crossSign(Authority next, Instant now, Duration life) {
         try {
@@ -155,7 +155,7 @@ public record Authority(X509Certificate certificate, PrivateKey key) {
         }
     }
 
-    /** Returns the fingerprint of the CA's key. Internal: not part of the supported API. */
+    /** Returns the fingerprint of the CA's key. */
     public String fingerprint() {
         return Trust.fingerprint(certificate.getPublicKey());
     }

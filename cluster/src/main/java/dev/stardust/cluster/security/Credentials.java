@@ -58,7 +58,7 @@ public final class Credentials extends X509ExtendedKeyManager {
         this(authority, address, clock, stage, HostKey.create());
     }
 
-    /** Creates the credentials of a node with its host's key. Internal: not part of the supported API. */
+    /** Creates the credentials of a node with its host's key. */
     public Credentials(Authority authority, String address, Supplier<Instant> clock, TlsStage stage, HostKey key) {
         this.key = key;
         this.stage = stage;
@@ -82,7 +82,7 @@ public final class Credentials extends X509ExtendedKeyManager {
         return address;
     }
 
-    /** Uses another CA for new connections. Internal: not part of the supported API. */
+    /** Uses another CA for new connections. */
     public synchronized void rotate(Authority next, X509Certificate signedByPrevious) {
         authority = next;
         crossSigned = signedByPrevious;
@@ -90,7 +90,7 @@ public final class Credentials extends X509ExtendedKeyManager {
         trust.trust(next.certificate());
     }
 
-    /** From now on, trusts only the nodes with these key fingerprints, and disconnects all others. Internal: not part of the supported API. */
+    /** From now on, trusts only the nodes with these key fingerprints, and disconnects all others. */
     public void admitOnly(Set<String> keys) {
         trust.admitOnly(keys);
     }

@@ -8,7 +8,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The resources of the hosts that an operator's token may use. Internal: not part of the supported API.
+ * The resources of the hosts that an operator's token may use.
  *
  * @param directories absolute paths. A path does not include those below it, where a guest could place a symbolic link
  * @param ports host ports, each as {@code PORT} or {@code FIRST-LAST}

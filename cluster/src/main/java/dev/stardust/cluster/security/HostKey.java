@@ -7,7 +7,7 @@ import java.security.KeyPair;
 import java.security.spec.PKCS8EncodedKeySpec;
 import java.security.spec.X509EncodedKeySpec;
 
-/** The key pair that identifies one host to the others. Internal: not part of the supported API. */
+/** The key pair that identifies one host to the others. */
 public record HostKey(KeyPair pair) {
     private static final String PUBLIC = "PUBLIC KEY";
 

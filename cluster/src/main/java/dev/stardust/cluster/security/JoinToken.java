@@ -42,12 +42,12 @@ public record JoinToken(long untilS, String authority, String proof) {
         return new JoinToken(Long.parseLong(parts.group(1)), parts.group(2), parts.group(3));
     }
 
-    /** Creates a token that only an entry in the cluster state makes valid. Internal: not part of the supported API. */
+    /** Creates a token that only an entry in the cluster state makes valid. */
     public static JoinToken random(Authority by, Instant until) {
         return new JoinToken(until.getEpochSecond(), hash(by.certificate()), Digests.randomHex());
     }
 
-    /** Returns the name under which the cluster state stores this token. Internal: not part of the supported API. */
+    /** Returns the name under which the cluster state stores this token. */
     public String id() {
         return Digests.sha256(text().getBytes(StandardCharsets.US_ASCII));
     }

@@ -2,11 +2,7 @@ package dev.stardust.cluster.security;
 
 import java.io.IOException;
 
-/**
- * Encrypts keys with the cluster key, so that they can be stored in the cluster state. Methods block.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Encrypts keys with the cluster key, so that they can be stored in the cluster state. Methods block. */
 public interface KeyWrapper {
     /** The cluster key is not on this host yet. A later attempt may succeed. */
     final class UnavailableException extends IOException {

@@ -5,9 +5,7 @@ import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/**
- * An API token other than the root token. Its form is {@code sdt1.NAME.SECRET}. Internal: not part of the supported API.
- */
+/** An API token other than the root token. Its form is {@code sdt1.NAME.SECRET}. */
 public record NamedToken(String name, String secret) {
     public static final Pattern NAME = Pattern.compile("[a-z0-9][a-z0-9_-]{0,39}");
 

@@ -28,7 +28,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * A certificate for the HTTP API that the operator provides as two PEM files. They are read again when they change.
- * Thread-safe. Internal: not part of the supported API.
+ * Thread-safe.
  */
 public final class OwnCertificate {
     private static final Logger LOG = LoggerFactory.getLogger(OwnCertificate.class);

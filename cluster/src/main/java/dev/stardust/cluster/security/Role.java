@@ -4,7 +4,7 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** What an API token may do. Each role includes the earlier ones. Internal: not part of the supported API. */
+/** What an API token may do. Each role includes the earlier ones. */
 public enum Role {
     /** Lists and watches. */
     VIEWER,

@@ -104,7 +104,7 @@ public final class Trust {
         return certificates.isEmpty() ? List.of(decode(bytes)) : certificates;
     }
 
-    /** Returns the SHA-256 of a public key, in hex. Internal: not part of the supported API. */
+    /** Returns the SHA-256 of a public key, in hex. */
     public static String fingerprint(PublicKey key) {
         return Digests.sha256(key.getEncoded());
     }
@@ -116,7 +116,7 @@ public final class Trust {
 
     /**
      * Returns a context for a client that knows only the hash of the CA certificate. The node sends that certificate in
-     * its chain. Internal: not part of the supported API.
+     * its chain.
      */
     public static SSLContext pinned(Predicate<X509Certificate> isAuthority) {
         return context(null, new X509TrustManager() {

@@ -202,7 +202,7 @@ public final class AeronDriver implements AutoCloseable {
 
     /**
      * Connects the node's long-lived transport, which wakes this driver when it has work. Any further connection keeps
-     * the driver polling. Internal: not part of the supported API.
+     * the driver polling.
      */
     public StreamTransport connect(String endpoint) {
         return new StreamTransport(

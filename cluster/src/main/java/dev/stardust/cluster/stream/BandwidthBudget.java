@@ -10,8 +10,6 @@ import org.agrona.concurrent.UnsafeBuffer;
  * The rate at which a host may send migrations, replicas and backups together. The node and its workers share it
  * through memory, and {@link System#nanoTime} is the same clock in all of them. Senders that reserve similar amounts
  * get equal shares. Thread-safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class BandwidthBudget {
     /** A reservation should not be larger, because all other senders wait for it. */

@@ -5,8 +5,7 @@ import java.util.concurrent.locks.LockSupport;
 
 /**
  * Lets a thread that moves bulk data sleep until a worthwhile amount has accumulated. The sleep follows the rate: it is
- * short on a fast link, whose buffers fill quickly, and long on a slow or silent one. Not thread-safe. Internal: not part
- * of the supported API.
+ * short on a fast link, whose buffers fill quickly, and long on a slow or silent one. Not thread-safe.
  */
 public final class BulkIdle {
     private static final long ALERT_NS = TimeUnit.MILLISECONDS.toNanos(100);

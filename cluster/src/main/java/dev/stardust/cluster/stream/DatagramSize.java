@@ -39,7 +39,7 @@ public final class DatagramSize {
         return payload(mtuAt(address, mtu));
     }
 
-    /** Returns the path MTU, or that of the interface with this address if it is smaller. Internal: not part of the supported API. */
+    /** Returns the path MTU, or that of the interface with this address if it is smaller. */
     public static int mtuAt(InetAddress address, int pathMtu) throws IOException {
         NetworkInterface own = NetworkInterface.getByInetAddress(address);
         return own == null ? pathMtu : Math.min(pathMtu, own.getMTU());

@@ -113,7 +113,7 @@ public final class StreamReceiver implements AutoCloseable {
         return fragments;
     }
 
-    /** Like {@link #poll}, but sleeps if nothing has arrived. Internal: not part of the supported API. */
+    /** Like {@link #poll}, but sleeps if nothing has arrived. */
     public void pollOrSleep(FrameHandler to, int fragmentLimit, BulkIdle idle) {
         long before = receipt().payloadBytes();
         if (poll(to, fragmentLimit) > 0) {

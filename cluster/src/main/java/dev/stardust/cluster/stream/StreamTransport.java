@@ -214,7 +214,7 @@ public final class StreamTransport implements AutoCloseable {
         return receiver;
     }
 
-    /** Keeps the driver polling. Call it repeatedly while waiting for data. Internal: not part of the supported API. */
+    /** Keeps the driver polling. Call it repeatedly while waiting for data. */
     public void expectData() {
         wakeDriver.accept(StreamActivity.AFTER_DATA_MS);
     }

@@ -6,8 +6,6 @@ import java.util.SortedMap;
 /**
  * The hardware that a machine can gain or lose after it has booted.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param cpus every possible vCPU, by index
  * @param freeSlots the device slots that are empty at boot, by number
  * @param bootRamEnd the guest-physical end of the boot RAM, which is on NUMA node 0

@@ -14,7 +14,7 @@ public final class KernelKind {
     private static final int SETUP_START = 0x200;
     private static final int MAX_VERSION_BYTES = 128;
 
-    /** The formats. Internal: not part of the supported API. */
+    /** The formats. */
     public enum Format {
         BZ_IMAGE,
         MULTIBOOT_2,
@@ -34,7 +34,7 @@ public final class KernelKind {
         return List.copyOf(describe(path).values());
     }
 
-    /** Like {@link #of}, but returns the formats themselves. Internal: not part of the supported API. */
+    /** Like {@link #of}, but returns the formats themselves. */
     public static Set<Format> formats(Path path) {
         return describe(path).keySet();
     }

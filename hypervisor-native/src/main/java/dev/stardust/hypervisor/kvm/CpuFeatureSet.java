@@ -15,8 +15,6 @@ import java.util.stream.Collectors;
 /**
  * The CPU features that a host offers or that a guest has seen, and the rules that compare them.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param hypervisor the hypervisor with its accelerator, such as {@code kvm} or {@code qemu/tcg}
  * @param vendor the CPU's vendor, such as {@code GenuineIntel}; {@link #ANY_VENDOR} for a fixed CPU model
  * @param addressBits the width of a physical address, or 0 if the CPU model sets it

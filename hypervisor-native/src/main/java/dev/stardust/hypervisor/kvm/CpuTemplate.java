@@ -128,7 +128,7 @@ public enum CpuTemplate {
                 CpuidLeaf.of(0x8000_0001, 0, 0, amdEcx, BASELINE_AMD_EDX)));
     }
 
-    /** Returns those of a host's features that belong to this template. Internal: not part of the supported API. */
+    /** Returns those of a host's features that belong to this template. */
     public CpuFeatureSet limit(CpuFeatureSet host) {
         if (this == HOST) {
             return host;

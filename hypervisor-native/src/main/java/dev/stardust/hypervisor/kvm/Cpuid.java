@@ -125,7 +125,7 @@ public final class Cpuid {
         return null;
     }
 
-    /** Returns all bits of the registers that hold features. Internal: not part of the supported API. */
+    /** Returns all bits of the registers that hold features. */
     public CpuFeatureSet features() {
         Map<String, Long> registers = new HashMap<>();
         for (CpuidLeaf leaf : leaves) {
@@ -145,7 +145,7 @@ public final class Cpuid {
                 CpuFeatureSet.VMM, vendor(), widths == null ? DEFAULT_ADDRESS_BITS : widths.eax() & 0xff, words);
     }
 
-    /** Returns these leaves with only the allowed features that {@code limit} also has. Internal: not part of the supported API. */
+    /** Returns these leaves with only the allowed features that {@code limit} also has. */
     public Cpuid limitedTo(CpuFeatureSet limit) {
         return new CpuidFilter(this, features().allowed().commonWith(limit)).apply();
     }

@@ -119,7 +119,7 @@ public final class KvmSystem extends KvmFd {
         return supportedCpuid;
     }
 
-    /** Returns the features that this host offers to guests. Internal: not part of the supported API. */
+    /** Returns the features that this host offers to guests. */
     public CpuFeatureSet offeredFeatures() {
         UnsafeBuffer msr = MsrList.single(MsrList.ARCH_CAPABILITIES, 0);
         call(KvmIoctl.KVM_GET_MSRS, msr); // The value stays zero if KVM lacks the register.

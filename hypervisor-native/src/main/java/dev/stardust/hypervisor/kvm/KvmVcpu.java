@@ -156,7 +156,7 @@ public final class KvmVcpu extends KvmFd {
 
     /**
      * Sets the register from which the guest learns which mitigations it can skip. KVM may ignore this for a guest whose
-     * CPUID lacks the register. Internal: not part of the supported API.
+     * CPUID lacks the register.
      */
     public void setCapabilities(CpuFeatureSet features) {
         call(KvmIoctl.KVM_SET_MSRS, MsrList.single(MsrList.ARCH_CAPABILITIES, features.capabilities()));
@@ -165,7 +165,7 @@ public final class KvmVcpu extends KvmFd {
     /**
      * Makes KVM honour the next write to the TSC. Linux 6.1 ignores a value within a second of the VM's current TSC, because it
      * takes the write as a request to synchronize vCPUs. Call it only for the first vCPU, so that the others do synchronize with
-     * that one. Internal: not part of the supported API.
+     * that one.
      */
     public void prepareTscRestore() {
         call(KvmIoctl.KVM_SET_MSRS, MsrList.single(MsrRestore.TSC, DISTANT_TSC));

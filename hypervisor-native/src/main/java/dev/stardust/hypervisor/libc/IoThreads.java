@@ -9,8 +9,6 @@ import org.slf4j.LoggerFactory;
 /**
  * The threads on which the disks of this process block. They are shared and exit when idle, because each one that reads
  * chunks holds about 400 KiB of buffers.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class IoThreads {
     /** The maximum number of concurrent requests of one disk. */

@@ -12,10 +12,7 @@ public final class JvmOptions {
 
     private JvmOptions() {}
 
-    /**
-     * Returns the options that keep the JVM's own thread pools small on a host with many processors. Internal: not part
-     * of the supported API.
-     */
+    /** Returns the options that keep the JVM's own thread pools small on a host with many processors. */
     public static List<String> ofThreadLimits() {
         return ofThreadLimits(Runtime.getRuntime().availableProcessors());
     }

@@ -77,7 +77,7 @@ public final class MappedMemory implements AutoCloseable {
         return map(length, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
     }
 
-    /** Like {@link #reserved}, with a huge page boundary at offset {@code at}. Internal: not part of the supported API. */
+    /** Like {@link #reserved}, with a huge page boundary at offset {@code at}. */
     public static MappedMemory reservedAligned(long length, long at) {
         long start = reserved(length + HUGE_PAGE_SIZE).address;
         long head = -(start + at) & (HUGE_PAGE_SIZE - 1);
@@ -88,7 +88,7 @@ public final class MappedMemory implements AutoCloseable {
         return new MappedMemory(start + head, length);
     }
 
-    /** Requests transparent huge pages, which the host's settings may deny. Internal: not part of the supported API. */
+    /** Requests transparent huge pages, which the host's settings may deny. */
     public void preferHugePages(long at, long bytes) {
         checkPart(at, bytes);
         var unused = Libc.C.madvise(address + at, bytes, MADV_HUGEPAGE); // Fails only on a kernel that has none.
@@ -129,7 +129,7 @@ public final class MappedMemory implements AutoCloseable {
         }
     }
 
-    /** Lets KSM merge the private pages of a range and of all later overlays. Internal: not part of the supported API. */
+    /** Lets KSM merge the private pages of a range and of all later overlays. */
     public void allowMerging(long at, long bytes) {
         checkPart(at, bytes);
         mergeable = true;

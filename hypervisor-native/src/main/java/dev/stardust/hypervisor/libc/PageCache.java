@@ -4,7 +4,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.file.Path;
 
-/** Controls the Linux page cache of a file. Internal: not part of the supported API. */
+/** Controls the Linux page cache of a file. */
 public final class PageCache {
     private static final int SYS_FADVISE64 = 221;
     private static final int POSIX_FADV_DONTNEED = 4;

@@ -7,7 +7,7 @@ import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
-/** Sends datagrams to a Unix socket, which Java's channels cannot do. Not thread-safe. Internal: not part of the supported API. */
+/** Sends datagrams to a Unix socket, which Java's channels cannot do. Not thread-safe. */
 public final class UnixDatagrams implements AutoCloseable {
     /** A receiver that is this far behind counts as absent. */
     private static final long FULL_WAIT_NS = TimeUnit.SECONDS.toNanos(1);

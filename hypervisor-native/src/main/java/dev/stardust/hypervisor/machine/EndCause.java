@@ -1,6 +1,6 @@
 package dev.stardust.hypervisor.machine;
 
-/** Why a machine has ended or failed, as a code for decisions. Internal: not part of the supported API. */
+/** Why a machine has ended or failed, as a code for decisions. */
 public enum EndCause {
     /** The guest asked for a reboot. */
     RESET,

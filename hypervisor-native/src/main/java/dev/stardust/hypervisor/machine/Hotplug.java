@@ -7,8 +7,6 @@ import java.time.Duration;
  * Changes the hardware of a running machine that has a {@link MachineLayout}. Methods block, and throw {@link
  * MachineException}. The caller makes one change at a time, and none during a snapshot or a migration.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param <P> the hypervisor's type for a device other than a disk
  */
 public interface Hotplug<P> {

@@ -134,7 +134,7 @@ public final class KvmMachine implements ExtensibleMachine {
         return life.status();
     }
 
-    /** Returns the kernel's ids of the vCPU threads. Internal: not part of the supported API. */
+    /** Returns the kernel's ids of the vCPU threads. */
     public List<Integer> vcpuThreads() {
         return vcpus.tids();
     }
@@ -195,7 +195,7 @@ public final class KvmMachine implements ExtensibleMachine {
     }
 
     /**
-     * Advances the guest's clocks by at most a second for each pause or restore. The caller must set the guest's wall clock after a longer one. Internal: not part of the supported API.
+     * Advances the guest's clocks by at most a second for each pause or restore. The caller must set the guest's wall clock after a longer one.
      */
     public void skipPauses() {
         hardware.clock().skipPauses();

@@ -58,7 +58,7 @@ public record KvmSupport(boolean usable, boolean linux, String why, List<CpuTemp
         return new KvmSupport(false, false, why);
     }
 
-    /** Returns a warning if the probe timed out, so that KVM may work after all. Internal: not part of the supported API. */
+    /** Returns a warning if the probe timed out, so that KVM may work after all. */
     public Optional<String> timeoutWarning() {
         return timedOut
                 ? Optional.of(why + ". The host may be overloaded, or its KVM hangs. This node runs no "

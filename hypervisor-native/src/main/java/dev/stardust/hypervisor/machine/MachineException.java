@@ -14,7 +14,7 @@ public final class MachineException extends RuntimeException {
         super(message, cause);
     }
 
-    /** Refuses a saved guest that has seen features which this host lacks. Internal: not part of the supported API. */
+    /** Refuses a saved guest that has seen features which this host lacks. */
     public static MachineException missingCpuFeatures(String features) {
         return incompatibleCpu("this host's CPU lacks features that the saved guest has seen (" + features
                 + "). It needs a CPU and a host kernel like those on which it has run");
@@ -26,7 +26,7 @@ public final class MachineException extends RuntimeException {
         return refusal;
     }
 
-    /** Returns whether a machine has failed because of this host's CPU or kernel. Internal: not part of the supported API. */
+    /** Returns whether a machine has failed because of this host's CPU or kernel. */
     public static boolean isIncompatibleCpu(Throwable failure) {
         return failure != null
                 && ((failure instanceof MachineException e && e.incompatibleCpu)

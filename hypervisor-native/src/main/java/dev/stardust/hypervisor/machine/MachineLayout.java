@@ -13,8 +13,6 @@ import org.agrona.BitUtil;
  * The parts of a machine that can change while it runs, and their limits. A saved state loads only into a machine that
  * was created with the layout at the time of the save.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param maxCpus the number of possible vCPUs, a multiple of the sockets
  * @param cpus the indexes of the present vCPUs, ascending. Each socket has a contiguous range of indexes
  * @param headroomMib the size of each NUMA node's virtio-mem region, a multiple of {@link #REGION_UNIT_MIB}; 0 for none

@@ -89,7 +89,7 @@ public record MachineSpec(
                 name, memoryMib, count, template, boot, base, serialLog, console, disks, layout, features);
     }
 
-    /** Returns a copy that is limited to these CPU features. Internal: not part of the supported API. */
+    /** Returns a copy that is limited to these CPU features. */
     public MachineSpec withFeatures(CpuFeatureSet limit) {
         return new MachineSpec(name, memoryMib, vcpus, cpu, boot, base, serialLog, console, disks, layout, limit);
     }

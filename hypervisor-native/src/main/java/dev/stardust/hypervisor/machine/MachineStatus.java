@@ -15,7 +15,7 @@ public record MachineStatus(Phase phase, String reason, long uptimeMs, long exit
     /** The failure reason of a machine whose guest reported a panic. */
     public static final String PANIC = "guest panicked";
 
-    /** Returns why the machine has ended or failed. Internal: not part of the supported API. */
+    /** Returns why the machine has ended or failed. */
     public EndCause cause() {
         return EndCause.decode(reason);
     }

@@ -87,7 +87,7 @@ public final class ForeignWrites implements AutoCloseable {
         collect(into, 0, sizeBytes);
     }
 
-    /** Like {@link #collect(DirtyBitmap)}, for a part of the mapping. Internal: not part of the supported API. */
+    /** Like {@link #collect(DirtyBitmap)}, for a part of the mapping. */
     public void collect(DirtyBitmap into, long offset, long bytes) {
         long end = address + Math.min(sizeBytes, offset + bytes);
         long inverted = shared ? 0 : OF_FILE;

@@ -164,7 +164,7 @@ public final class GuestMemory implements AutoCloseable {
         arrival = bringer;
     }
 
-    /** Closes the lazy loader. Missing pages then read as zeros, so the guest must never run again. Internal: not part of the supported API. */
+    /** Closes the lazy loader. Missing pages then read as zeros, so the guest must never run again. */
     public void stopLoading() {
         if (arrival != null) {
             arrival.close();

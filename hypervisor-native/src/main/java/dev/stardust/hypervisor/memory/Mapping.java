@@ -10,8 +10,6 @@ import java.util.List;
 /**
  * One memory mapping of a process, from {@code /proc/PID/smaps}. Sizes are in bytes.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param name the path of the mapped file, or empty
  * @param proportional the resident bytes, with each page divided among its users (PSS)
  * @param anonymous the resident bytes that belong to no file, including copies of a file's pages

@@ -11,7 +11,7 @@ public interface PageHasher {
     /** Writes {@code pages} hashes of 32 bytes each, one after the other, to {@code hashes}. */
     void hash(long address, int pages, long hashes);
 
-    /** Returns an equal hasher that may run beside this one. A stateless hasher returns itself. Internal: not part of the supported API. */
+    /** Returns an equal hasher that may run beside this one. A stateless hasher returns itself. */
     default PageHasher forAnotherThread() {
         return this;
     }

@@ -3,8 +3,6 @@ package dev.stardust.hypervisor.memory;
 /**
  * Records which blocks of the virtio-mem regions the guest has plugged. Devices can access only those. Ranges are
  * guest-physical and must lie within {@link #region}. Thread-safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class PluggedBlocks {
     public static final long BLOCK_BYTES = 2 << 20;

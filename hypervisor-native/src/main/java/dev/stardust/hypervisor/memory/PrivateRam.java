@@ -6,8 +6,6 @@ import org.agrona.UnsafeApi;
 /**
  * Guest RAM in private anonymous memory. KSM merges no pages of a memory file, so such RAM is converted before its
  * guest runs. Other processes can no longer map it afterwards.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class PrivateRam implements Backing {
     private final MemoryBlock ram;

@@ -41,7 +41,7 @@ public record ProcessMemory(long guestBytes, long otherBytes) {
         return ofSelf(guest).guestBytes();
     }
 
-    /** Measures this process in one scan, but counts the RAM of only one guest. Internal: not part of the supported API. */
+    /** Measures this process in one scan, but counts the RAM of only one guest. */
     public static ProcessMemory ofSelf(GuestMemory guest) throws IOException {
         long[] bytes = new long[2];
         List<MemoryBlock> blocks = guest.blocks();

@@ -9,8 +9,6 @@ import java.util.Objects;
  * A read-only range of guest-physical addresses that shows parts of host files, and zeros elsewhere. All guests that map
  * a file share its pages. A window is not RAM: it is never dirty, saved or migrated. Mappings can change while the
  * guest runs.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class SharedWindow implements AutoCloseable {
     private final MappedMemory mapping;

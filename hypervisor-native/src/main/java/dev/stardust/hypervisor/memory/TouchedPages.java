@@ -27,7 +27,7 @@ public final class TouchedPages {
 
     private TouchedPages() {}
 
-    /** Returns the offset of the first data at or after an offset of a sparse file, or -1. Internal: not part of the supported API. */
+    /** Returns the offset of the first data at or after an offset of a sparse file, or -1. */
     public static long nextData(int fd, long offset) {
         long data = Libc.C.lseek(fd, offset, SEEK_DATA);
         return data < 0 && Libc.errno() == Errno.ENXIO

@@ -10,8 +10,6 @@ package dev.stardust.hypervisor.platform;
  *   +8   added vCPUs; a read clears it
  *   +12  vCPUs to eject; a read clears it, and a write reports ejected vCPUs
  * </pre>
- *
- * <p>Internal: not part of the supported API.
  */
 public final class HotplugController implements BusDevice {
     public static final int BASE = 0x620;

@@ -28,7 +28,7 @@ public final class SerialLog implements ConsoleBackend {
     /** The maximum log file size in bytes. */
     public static final int LIMIT = 4 << 20;
 
-    /** The largest limit that {@link #setLimit} accepts. Internal: not part of the supported API. */
+    /** The largest limit that {@link #setLimit} accepts. */
     public static final int MAX_LIMIT = 256 << 20;
 
     /** A rotation drops the rest of a cut line if it ends within this distance. */
@@ -64,7 +64,7 @@ public final class SerialLog implements ConsoleBackend {
         return log.resolveSibling(log.getFileName() + ".limit");
     }
 
-    /** Sets the limit of a log for its next writer. Internal: not part of the supported API. */
+    /** Sets the limit of a log for its next writer. */
     public static void setLimit(Path log, int bytes) throws IOException {
         Files.deleteIfExists(limitFile(log)); // The worker may have put a link there.
         if (bytes != LIMIT) {
@@ -199,7 +199,7 @@ public final class SerialLog implements ConsoleBackend {
         }
     }
 
-    /** Returns the offset in a full log at which its successor starts. Internal: not part of the supported API. */
+    /** Returns the offset in a full log at which its successor starts. */
     public static long keptFrom(FileChannel full, int limit) throws IOException {
         long from = Math.max(0, full.size() - limit / 2);
         ByteBuffer start = ByteBuffer.allocate(LINE_SEARCH_BYTES);

@@ -23,7 +23,7 @@ import java.util.zip.CRC32C;
 
 /**
  * The file beside a {@link SerialLog} that records when its bytes were written; see {@code docs/internals/formats-vmm.md}. It is
- * never synced: a lost or damaged mark only makes the times coarser. Internal: not part of the supported API.
+ * never synced: a lost or damaged mark only makes the times coarser.
  */
 public final class SerialLogTimes {
     /** A mark covers the output of this many milliseconds. */
@@ -92,7 +92,7 @@ public final class SerialLogTimes {
         return marks.isEmpty() && logBytes > 0 ? OptionalLong.empty() : OptionalLong.of(logBytes);
     }
 
-    /** Returns the time of the output from each marked offset on, in milliseconds. Internal: not part of the supported API. */
+    /** Returns the time of the output from each marked offset on, in milliseconds. */
     public NavigableMap<Long, Long> byOffset() throws IOException {
         NavigableMap<Long, Long> times = new TreeMap<>();
         read().forEach(mark -> times.put((long) mark.offset(), mark.atMs()));

@@ -24,8 +24,6 @@ import java.util.stream.Stream;
  * The sandbox of an external program that reads a guest's or an image's data, such as debugfs. The program can read the
  * system's programs and libraries, and otherwise only the files that are named here. Under root it keeps the
  * capabilities that bypass file modes, because the files may belong to other users.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class ToolSandbox {
     private static final List<String> PROGRAMS =

@@ -18,10 +18,7 @@ public interface DeviceQueue {
      */
     DescriptorChain next();
 
-    /**
-     * Starts a task. Either it is done when this returns, or the queue is served again once it is. Internal: not part of
-     * the supported API.
-     */
+    /** Starts a task. Either it is done when this returns, or the queue is served again once it is. */
     default void start(IoTask task) {
         task.prepare(0);
         task.run();

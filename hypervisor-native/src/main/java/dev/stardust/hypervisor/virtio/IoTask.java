@@ -3,8 +3,6 @@ package dev.stardust.hypervisor.virtio;
 /**
  * The part of a virtio request that may block, and therefore runs without the transport's lock. One object is reused for
  * successive requests.
- *
- * <p>Internal: not part of the supported API.
  */
 public abstract class IoTask {
     private DescriptorChain chain;

@@ -79,7 +79,7 @@ public interface VirtioDevice extends AutoCloseable {
 
     /**
      * Completes or puts back every request that the device has taken from a queue, even if it throws. Called before a pause
-     * or a reset, when each {@link IoTask} is either done or cancelled. Internal: not part of the supported API.
+     * or a reset, when each {@link IoTask} is either done or cancelled.
      */
     default void settle(int queue, DeviceQueue requests) {}
 
@@ -110,7 +110,7 @@ public interface VirtioDevice extends AutoCloseable {
     @Override
     default void close() {}
 
-    /** Like {@link #restore}, for a device that no driver had claimed. Internal: not part of the supported API. */
+    /** Like {@link #restore}, for a device that no driver had claimed. */
     default void restoreUnused(byte[] state) {
         restore(state);
     }

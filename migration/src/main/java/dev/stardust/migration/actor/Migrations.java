@@ -105,7 +105,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     /** Asks for the progress of a migration. */
     public record GetProgress(String attempt, ActorRef<MigrationProgress> replyTo) implements Command, ClusterMessage {}
 
-    /** Returns the id for {@link GetProgress} of a VM's latest migration from that epoch. Internal: not part of the supported API. */
+    /** Returns the id for {@link GetProgress} of a VM's latest migration from that epoch. */
     public static String latestOf(String vm, long epoch) {
         return "latest/" + vm + "@" + epoch;
     }
@@ -303,9 +303,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         return feed(run, new Event.Cancel(CANCELLED));
     }
 
-    /**
-     * Returns the refusal of a {@link Cancel} for a VM without a migration. Internal: not part of the supported API.
-     */
+    /** Returns the refusal of a {@link Cancel} for a VM without a migration. */
     public static String notMigrating(String vm) {
         return "VM " + vm + " is not being migrated";
     }

@@ -28,19 +28,19 @@ public interface WorkerDriver {
         return CompletableFuture.completedFuture(spec);
     }
 
-    /** Returns whether the VM still has the machine that {@link #offered} described. Internal: not part of the supported API. */
+    /** Returns whether the VM still has the machine that {@link #offered} described. */
     default boolean hasOfferedMachine(String vm) {
         return true;
     }
 
-    /** Returns whether an outgoing migration waits for others to release memory. Internal: not part of the supported API. */
+    /** Returns whether an outgoing migration waits for others to release memory. */
     default boolean isQueued(Attempt attempt) {
         return false;
     }
 
     /**
      * Limits the bandwidth with which the target of an outgoing migration gets its standby copies. Returns a function that
-     * adds their progress to the target's own. Internal: not part of the supported API.
+     * adds their progress to the target's own.
      */
     default UnaryOperator<RoundSoFar> followCopies(Attempt attempt, String spec, int mibPerSecond) {
         return UnaryOperator.identity();
@@ -60,7 +60,7 @@ public interface WorkerDriver {
         return CompletableFuture.completedStage(RoundSoFar.NONE);
     }
 
-    /** Shows an outgoing migration's progress in its VM's status, and lets a kill cancel it. Internal: not part of the supported API. */
+    /** Shows an outgoing migration's progress in its VM's status, and lets a kill cancel it. */
     default void report(String vm, String progress, Runnable cancel) {}
 
     /** Like {@link #run}, but skips the pages that the target already has. */
@@ -75,7 +75,7 @@ public interface WorkerDriver {
 
     /**
      * Serves the pages of a post-copy migration on the target's session, unless that is null. Returns false if this host
-     * no longer has the VM. Internal: not part of the supported API.
+     * no longer has the VM.
      */
     default CompletionStage<Boolean> servePages(Attempt attempt, String session, int mibPerSecond) {
         return CompletableFuture.completedStage(false);

@@ -25,7 +25,7 @@ public record RoundSoFar(
         this(round, done, total, micros, null);
     }
 
-    /** Returns this progress with further blocks. Internal: not part of the supported API. */
+    /** Returns this progress with further blocks. */
     public RoundSoFar plus(long moreDone, long moreTotal) {
         return new RoundSoFar(round, done + moreDone, total + moreTotal, micros, bytes);
     }

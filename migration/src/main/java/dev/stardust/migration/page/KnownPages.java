@@ -96,7 +96,7 @@ public final class KnownPages implements AutoCloseable {
         return (int) Math.min(MAX_ENTRIES, Math.max(MOST, guestPages + 1));
     }
 
-    /** Returns the size limit of the index for a guest with this many pages. Internal: not part of the supported API. */
+    /** Returns the size limit of the index for a guest with this many pages. */
     public static long maxBytes(long guestPages) {
         return (long) maxEntries(guestPages) * ENTRY_BYTES;
     }
@@ -116,7 +116,7 @@ public final class KnownPages implements AutoCloseable {
         return write(files, 0, hasher, index);
     }
 
-    /** The same for a guest with this many pages, all of which the index can hold. Internal: not part of the supported API. */
+    /** The same for a guest with this many pages, all of which the index can hold. */
     public static int write(List<Path> files, long guestPages, PageHasher hasher, Path index) throws IOException {
         int entries = 0;
         try (OutputStream out = new BufferedOutputStream(Files.newOutputStream(index))) {

@@ -100,7 +100,7 @@ public final class PageApplier implements AutoCloseable {
 
     /**
      * Decompresses frames on this many other threads. A frame of pages is then applied at the latest with the next frame of
-     * another type. Internal: not part of the supported API.
+     * another type.
      */
     public void decompressOn(int threads) {
         helpers = threads == 0 ? null : Background.shared().lane("decompress", threads);

@@ -156,7 +156,7 @@ public final class PageEncoder implements AutoCloseable {
         this.zstdContext = zstd == null ? null : FrameCompressor.newContext();
     }
 
-    /** Copies and hashes pages on this many other threads. Call it before any page is encoded. Internal: not part of the supported API. */
+    /** Copies and hashes pages on this many other threads. Call it before any page is encoded. */
     public void scanOn(int threads) {
         scanner.close();
         scanner = new PageScanner(memory, base, hasher, threads, new ScannedPages());
@@ -257,7 +257,7 @@ public final class PageEncoder implements AutoCloseable {
         wantsDifferences = wanted;
     }
 
-    /** Sends a disk block as a reference if a page that was sent has the same content. Blocks in the guest's page cache have such a page. Internal: not part of the supported API. */
+    /** Sends a disk block as a reference if a page that was sent has the same content. Blocks in the guest's page cache have such a page. */
     public void sendBlocksAsPages() {
         refersToPages = true;
     }

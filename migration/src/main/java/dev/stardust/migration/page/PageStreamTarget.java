@@ -12,12 +12,12 @@ public interface PageStreamTarget {
      */
     void block(int disk, long block, long address);
 
-    /** Makes blocks of a disk zero. Internal: not part of the supported API. */
+    /** Makes blocks of a disk zero. */
     default void hole(int disk, long first, long count) {
         throw new PageFrameException("the source sent a hole of disk " + disk + ", which the target does not accept");
     }
 
-    /** Makes blocks of a disk read as in its chunks, by the end of the round. Internal: not part of the supported API. */
+    /** Makes blocks of a disk read as in its chunks, by the end of the round. */
     default void revert(int disk, long first, long count) {
         throw new PageFrameException("the source reverted blocks of disk " + disk + ", which the target did not offer");
     }

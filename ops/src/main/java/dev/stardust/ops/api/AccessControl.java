@@ -11,7 +11,7 @@ import java.util.function.Function;
 
 /**
  * Decides what the callers of the HTTP API may do, and records what they do. The defaults know only the root token, and
- * record nothing. Internal: not part of the supported API.
+ * record nothing.
  */
 public interface AccessControl {
     /**

@@ -7,7 +7,7 @@ import dev.stardust.cluster.security.Grants;
 import dev.stardust.cluster.security.Role;
 
 /**
- * Who sent a request, and with which rights. Internal: not part of the supported API.
+ * Who sent a request, and with which rights.
  *
  * @param token the name of a named token, {@link #ROOT}, or {@link #HOST}
  * @param id tells a token from an earlier one of its name

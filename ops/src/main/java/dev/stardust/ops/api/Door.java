@@ -23,17 +23,15 @@ public interface Door {
         return true;
     }
 
-    /** Internal: not part of the supported API. */
     default boolean isRootToken(String given) {
         return MessageDigest.isEqual(given.getBytes(StandardCharsets.UTF_8), token().getBytes(StandardCharsets.UTF_8));
     }
 
-    /** Internal: not part of the supported API. */
     default AccessControl access() {
         return new AccessControl() {};
     }
 
-    /** Takes over a connection of another host's mirror, or closes its {@code owner}. Internal: not part of the supported API. */
+    /** Takes over a connection of another host's mirror, or closes its {@code owner}. */
     default void acceptMirror(SocketChannel socket, Closeable owner, byte mode) throws IOException {
         owner.close();
     }

@@ -8,7 +8,7 @@ import java.io.UncheckedIOException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 
-/** Runs blocking file I/O on a node's I/O threads. Internal: not part of the supported API. */
+/** Runs blocking file I/O on a node's I/O threads. */
 public final class FileExecutor implements Executor {
     private final Executor threads;
 

@@ -53,7 +53,7 @@ public final class Job {
         return id;
     }
 
-    /** Returns who started the job. Internal: not part of the supported API. */
+    /** Returns who started the job. */
     public Caller caller() {
         return caller;
     }
@@ -76,17 +76,16 @@ public final class Job {
         done = doneBytes;
     }
 
-    /** Lets users cancel the job. Its work must check {@link #isCancelled}. Internal: not part of the supported API. */
+    /** Lets users cancel the job. Its work must check {@link #isCancelled}. */
     public void allowCancel() {
         cancellable = true;
     }
 
-    /** Internal: not part of the supported API. */
     public boolean isCancelled() {
         return cancelled;
     }
 
-    /** Like {@link #progress}, for work that can stop at this point. Throws if it must. Internal: not part of the supported API. */
+    /** Like {@link #progress}, for work that can stop at this point. Throws if it must. */
     public void progressOrCancel(long doneBytes, long totalBytes) {
         cancellable = true;
         if (cancelled) {

@@ -22,8 +22,6 @@ import java.util.function.Supplier;
 /**
  * Tracks the long operations of a node: it keeps their jobs by id, provides the threads on which they block, and limits
  * how many of each kind run at once. When it is full, the oldest finished jobs are dropped. Thread-safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class JobTracker {
     private static final int MAX_JOBS = 500;

@@ -8,7 +8,7 @@ import javax.crypto.spec.SecretKeySpec;
 
 /**
  * The token that grants access to {@code /metrics} only. It is derived from the API token, so all nodes of a cluster
- * accept it without storing another secret. Internal: not part of the supported API.
+ * accept it without storing another secret.
  */
 public final class MetricsToken {
     private static final String ALGORITHM = "HmacSHA256";

@@ -4,7 +4,7 @@ import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 
-/** Supplies the metrics and the readiness that a node's HTTP server publishes. Internal: not part of the supported API. */
+/** Supplies the metrics and the readiness that a node's HTTP server publishes. */
 public interface Monitoring {
     /** Returns the metrics in Prometheus's text format. */
     CompletionStage<String> scrape();

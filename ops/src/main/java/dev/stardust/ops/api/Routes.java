@@ -22,7 +22,7 @@ public final class Routes {
         CompletionStage<A> handle(Call<Q> call);
     }
 
-    /** Handles an operation that consists of other operations. Internal: not part of the supported API. */
+    /** Handles an operation that consists of other operations. */
     public interface CompositeHandler<Q, A> {
         CompletionStage<A> handle(Call<Q> call, Subrequests requests);
     }
@@ -37,7 +37,7 @@ public final class Routes {
         return onComposite(operation, (call, requests) -> handler.handle(call));
     }
 
-    /** Registers a handler that sends further requests for its caller. Internal: not part of the supported API. */
+    /** Registers a handler that sends further requests for its caller. */
     public <Q, A> Routes onComposite(Operation<Q, A> operation, CompositeHandler<Q, A> handler) {
         if (handlers.put(operation, handler) != null) {
             throw new IllegalStateException("duplicate handler for " + operation.method() + " " + operation.path());

@@ -6,7 +6,7 @@ import java.util.concurrent.CompletionStage;
 
 /**
  * Sends API requests on behalf of the caller of another request. Each is authenticated, authorized, audited and filtered as
- * if the caller had sent it. Internal: not part of the supported API.
+ * if the caller had sent it.
  */
 public interface Subrequests {
     /**

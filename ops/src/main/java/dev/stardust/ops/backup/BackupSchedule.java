@@ -23,8 +23,6 @@ import java.util.stream.Stream;
 /**
  * The cluster's backup schedule and its progress. It is in the cluster state, so a new leader continues it.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param sinceMs when backups to this URL were first scheduled
  * @param lastRunMs when the last successful run started, or when the last run failed; 0 before the first
  * @param problem why the last run failed; empty if it did not

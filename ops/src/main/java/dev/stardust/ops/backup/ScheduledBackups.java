@@ -11,11 +11,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 
-/**
- * Writes the scheduled backups while this node is the leader, and then removes those that have expired.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Writes the scheduled backups while this node is the leader, and then removes those that have expired. */
 public final class ScheduledBackups implements AutoCloseable {
     private static final long POLL_MS = 1_000;
     private static final int MAX_PROBLEM_CHARS = 1_000;

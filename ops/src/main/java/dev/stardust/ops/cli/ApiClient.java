@@ -40,7 +40,6 @@ import javax.net.ssl.SSLSocketFactory;
  * load.
  */
 public final class ApiClient {
-    /** Internal: not part of the supported API. */
     public static final ObjectMapper JSON = Api.JSON;
     /** Fallback message: the JDK does not expose the body of a 401 response to a request that had a body. */
     private static final String WRONG_TOKEN =
@@ -88,8 +87,6 @@ public final class ApiClient {
     /**
      * The command line's client. Nodes connect to each other directly, as their other protocols must.
      *
-     * <p>Internal: not part of the supported API.
-     *
      * @param warnings receives the text of each warning in a response
      */
     public ApiClient(String address, String token, SSLContext tls, Proxies proxies, Consumer<String> warnings) {
@@ -102,25 +99,18 @@ public final class ApiClient {
 
     /**
      * Makes the client read its token again when the node rejects it, because the root token may have been rotated.
-     *
-     * <p>Internal: not part of the supported API.
      */
     public ApiClient rereading(Supplier<String> source) {
         tokenSource = source;
         return this;
     }
 
-    /**
-     * Makes the client check the name in the node's certificate, because its CA also signs others.
-     *
-     * <p>Internal: not part of the supported API.
-     */
+    /** Makes the client check the name in the node's certificate, because its CA also signs others. */
     public ApiClient verifyingName() {
         verifiesName = true;
         return this;
     }
 
-    /** Internal: not part of the supported API. */
     public boolean hasNamedToken() {
         return NamedToken.parse(token).isPresent();
     }
@@ -145,11 +135,7 @@ public final class ApiClient {
         return read(tree(operation, body, query, words), operation.answer());
     }
 
-    /**
-     * Returns the raw JSON response. For a long-running operation, the response identifies the job.
-     *
-     * <p>Internal: not part of the supported API.
-     */
+    /** Returns the raw JSON response. For a long-running operation, the response identifies the job. */
     public <Q> JsonNode tree(Operation<Q, ?> operation, Q body, String query, String... words) {
         String path = operation.path();
         for (String word : words) {
@@ -187,16 +173,11 @@ public final class ApiClient {
         }
     }
 
-    /**
-     * The payload limit per request in bytes. It is higher for binary requests, which older nodes do not support.
-     *
-     * <p>Internal: not part of the supported API.
-     */
+    /** The payload limit per request in bytes. It is higher for binary requests, which older nodes do not support. */
     public int maxPayloadBytes() {
         return takesPlain ? PLAIN_BYTES : JSON_BYTES;
     }
 
-    /** Internal: not part of the supported API. */
     public static <A> A read(JsonNode answer, Class<A> type) {
         try {
             return JSON.treeToValue(answer, type);
@@ -394,22 +375,14 @@ public final class ApiClient {
                 CliException.INTERNAL, "HTTP " + status + ": " + new String(body, StandardCharsets.UTF_8).strip());
     }
 
-    /**
-     * Returns the address for a browser, or empty if no browser would accept the node's certificate.
-     *
-     * <p>Internal: not part of the supported API.
-     */
+    /** Returns the address for a browser, or empty if no browser would accept the node's certificate. */
     public Optional<String> browserOrigin() {
         return sockets == null || verifiesName
                 ? Optional.of((sockets == null ? "http://" : "https://") + address)
                 : Optional.empty();
     }
 
-    /**
-     * Opens a direct TLS connection to a node with the cluster's own certificate.
-     *
-     * <p>Internal: not part of the supported API.
-     */
+    /** Opens a direct TLS connection to a node with the cluster's own certificate. */
     public Socket connectTls() throws IOException {
         int colon = address.lastIndexOf(':');
         Socket socket = sockets.createSocket();

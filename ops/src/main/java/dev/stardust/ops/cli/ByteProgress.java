@@ -6,11 +6,7 @@ import me.tongfei.progressbar.ProgressBar;
 import me.tongfei.progressbar.ProgressBarBuilder;
 import me.tongfei.progressbar.ProgressBarStyle;
 
-/**
- * A progress bar that counts bytes. It appears only on a terminal, and only once there is progress to show.
- *
- * <p>Internal: not part of the supported API.
- */
+/** A progress bar that counts bytes. It appears only on a terminal, and only once there is progress to show. */
 public final class ByteProgress implements AutoCloseable {
     private final String label;
     private final boolean shown = Terminal.interactive();

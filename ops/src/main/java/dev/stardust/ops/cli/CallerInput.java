@@ -11,8 +11,6 @@ import java.util.Map;
 /**
  * Reads the caller's arguments and environment as {@link GuestText}. The JVM's own copies depend on the locale, and
  * lack the bytes that it cannot decode.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class CallerInput {
     /** {@code jvm.sh} replaces the caller's LC_ALL. It keeps the value here after a '=', or nothing if it was unset. */

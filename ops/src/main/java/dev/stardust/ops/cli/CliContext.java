@@ -18,8 +18,6 @@ import java.util.function.IntSupplier;
 /**
  * The working directory, environment and streams of one command. Commands and their child processes use these and
  * not the JVM's own, so that several can run in one JVM.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class CliContext {
     private static final CliContext PROCESS = new CliContext(

@@ -10,35 +10,23 @@ public final class CliException extends RuntimeException {
 
     /**
      * Exit codes: 1 internal error, 2 usage, 3 not found, 4 conflict, 5 timeout, 6 refused or prerequisite missing.
-     *
-     * <p>Internal: not part of the supported API.
      */
     public static final int INTERNAL = 1;
 
-    /** Internal: not part of the supported API. */
     public static final int USAGE = 2;
-    /** Internal: not part of the supported API. */
     public static final int NOT_FOUND = 3;
-    /** Internal: not part of the supported API. */
     public static final int CONFLICT = 4;
-    /** Internal: not part of the supported API. */
     public static final int TIMEOUT = 5;
-    /** Internal: not part of the supported API. */
     public static final int REFUSED = 6;
 
     private final int exitCode;
     private final transient ErrorDetail detail;
 
-    /** Internal: not part of the supported API. */
     public CliException(int exitCode, String message) {
         this(exitCode, message, null);
     }
 
-    /**
-     * A non-null {@code cause} marks a connection failure, which may succeed on retry.
-     *
-     * <p>Internal: not part of the supported API.
-     */
+    /** A non-null {@code cause} marks a connection failure, which may succeed on retry. */
     public CliException(int exitCode, String message, IOException cause) {
         this(exitCode, message, cause, ErrorDetail.Kind.OTHER.detail());
     }
@@ -49,11 +37,7 @@ public final class CliException extends RuntimeException {
         this.detail = detail;
     }
 
-    /**
-     * Converts an error response or a failed job.
-     *
-     * <p>Internal: not part of the supported API.
-     */
+    /** Converts an error response or a failed job. */
     public static CliException of(JsonNode error) {
         String message = error.path("message").asText();
         return new CliException(
@@ -65,26 +49,20 @@ public final class CliException extends RuntimeException {
                         : LegacyTexts.detail(message));
     }
 
-    /** Internal: not part of the supported API. */
     public static CliException ofRejectedToken(String message) {
         return new CliException(REFUSED, message, null, ErrorDetail.Kind.TOKEN_REJECTED.detail());
     }
 
-    /** Returns the exact cause, which is never null. Internal: not part of the supported API. */
+    /** Returns the exact cause, which is never null. */
     public ErrorDetail detail() {
         return detail;
     }
 
-    /** Internal: not part of the supported API. */
     public boolean is(ErrorDetail.Kind kind) {
         return detail.kind() == kind;
     }
 
-    /**
-     * Whether the request itself is wrong, so that repeating it cannot help.
-     *
-     * <p>Internal: not part of the supported API.
-     */
+    /** Whether the request itself is wrong, so that repeating it cannot help. */
     public boolean isPermanent() {
         return is(ErrorDetail.Kind.TOKEN_REJECTED) || exitCode == USAGE;
     }
@@ -99,11 +77,7 @@ public final class CliException extends RuntimeException {
         return exitCode;
     }
 
-    /**
-     * The exit code for an error code as the API names it.
-     *
-     * <p>Internal: not part of the supported API.
-     */
+    /** The exit code for an error code as the API names it. */
     public static int exitCodeOf(String errorCode) {
         return switch (errorCode) {
             case "USAGE" -> USAGE;

@@ -27,8 +27,6 @@ public final class Jobs {
     /**
      * Starts a long-running operation and waits for its result.
      *
-     * <p>Internal: not part of the supported API.
-     *
      * @param listener receives the partial result after each poll
      */
     public static <Q, A> A run(
@@ -43,21 +41,13 @@ public final class Jobs {
                 operation.answer());
     }
 
-    /**
-     * Starts a long-running operation with a query string and waits for its result.
-     *
-     * <p>Internal: not part of the supported API.
-     */
+    /** Starts a long-running operation with a query string and waits for its result. */
     public static <Q, A> A result(ApiClient client, Operation<Q, A> operation, Q body, String query, String... words) {
         return ApiClient.read(
                 await(client, client.tree(operation, body, query, words), "", job -> {}), operation.answer());
     }
 
-    /**
-     * Waits for a job, but returns early with the partial result once {@code enough} accepts the job's state.
-     *
-     * <p>Internal: not part of the supported API.
-     */
+    /** Waits for a job, but returns early with the partial result once {@code enough} accepts the job's state. */
     public static JsonNode await(
             ApiClient client, JsonNode started, String label, Consumer<JsonNode> onPoll, Predicate<JsonNode> enough) {
         String path = "/jobs/" + ApiClient.escape(started.path("job").asText());

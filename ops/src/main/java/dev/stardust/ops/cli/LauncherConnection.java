@@ -21,8 +21,6 @@ import java.util.stream.Stream;
 
 /**
  * The resident JVM's connection to the native launcher of one command. See docs/internals/launcher.md. Thread-safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class LauncherConnection {
     // The frame types of relay.c. The first three are also descriptors.

@@ -7,8 +7,6 @@ import java.util.regex.Pattern;
 
 /**
  * Derives from a text the facts that older nodes and guest agents report in no other way. The texts are theirs.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class LegacyTexts {
     private static final Pattern RESTART_ADVICE =

@@ -13,11 +13,7 @@ public final class Main {
 
     private static final Dispatcher DISPATCHER = loadDispatcher();
 
-    /**
-     * Runs the commands, which are in the subpackages.
-     *
-     * <p>Internal: not part of the supported API.
-     */
+    /** Runs the commands, which are in the subpackages. */
     public interface Dispatcher {
         /** Runs one command and returns its exit code. */
         int run(String... args);
@@ -37,7 +33,6 @@ public final class Main {
         System.exit(code);
     }
 
-    /** Internal: not part of the supported API. */
     public static void configureParser() {
         // Stop picocli from searching every jar for Groovy and from loading unused converters.
         System.setProperty("picocli.disable.closures", "true");
@@ -51,16 +46,11 @@ public final class Main {
         return run(args);
     }
 
-    /**
-     * Runs one command as it was typed, with the given directory, environment and streams; returns its exit code.
-     *
-     * <p>Internal: not part of the supported API.
-     */
+    /** Runs one command as it was typed, with the given directory, environment and streams; returns its exit code. */
     public static int runTyped(CliContext context, String... typed) {
         return context.run(() -> run(ShortForms.spelledOut(typed)));
     }
 
-    /** Internal: not part of the supported API. */
     public static boolean worksOnStore(String... args) {
         return args.length > 0
                 && WITH_STORES.contains(args[0])

@@ -7,8 +7,6 @@ import java.util.stream.Stream;
 
 /**
  * Expands Docker's one-word image commands, such as {@code pull} and {@code rmi}, to {@code image} subcommands.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class ShortForms {
     private static final Map<String, String> ALL = Map.of(

@@ -7,11 +7,7 @@ import java.util.List;
 import org.jline.terminal.spi.SystemStream;
 import org.jline.terminal.spi.TerminalProvider;
 
-/**
- * Detects whether the CLI's standard streams are connected to a terminal.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Detects whether the CLI's standard streams are connected to a terminal. */
 public final class Terminal {
     private Terminal() {}
 

@@ -39,11 +39,7 @@ public final class Units {
         return String.format(Locale.ROOT, "%.1f %s", value, units[unit]);
     }
 
-    /**
-     * Parses a duration such as {@code 90s}. {@code option} is named in the error message.
-     *
-     * <p>Internal: not part of the supported API.
-     */
+    /** Parses a duration such as {@code 90s}. {@code option} is named in the error message. */
     public static int seconds(String option, String text) {
         Matcher time = Pattern.compile("([0-9]{1,5})([smhd])").matcher(text);
         if (!time.matches()) {
@@ -54,11 +50,7 @@ public final class Units {
         return (int) Math.min(Integer.MAX_VALUE, Integer.parseInt(time.group(1)) * unit);
     }
 
-    /**
-     * Formats an ISO 8601 timestamp for display.
-     *
-     * <p>Internal: not part of the supported API.
-     */
+    /** Formats an ISO 8601 timestamp for display. */
     public static String time(String timestamp) {
         return timestamp.replaceFirst("T", " ").replaceFirst("[.Z].*", "");
     }

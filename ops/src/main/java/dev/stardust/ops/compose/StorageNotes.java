@@ -7,7 +7,7 @@ import dev.stardust.vm.spec.VmSpec;
 import java.util.List;
 import java.util.Map;
 
-/** Describes what does not work between the VMs of a file that use the same files. Internal: not part of the supported API. */
+/** Describes what does not work between the VMs of a file that use the same files. */
 public final class StorageNotes {
     private final List<VmSpec> vms;
 

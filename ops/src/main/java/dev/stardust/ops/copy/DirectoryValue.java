@@ -26,7 +26,6 @@ import org.apache.commons.compress.archivers.tar.TarConstants;
 
 /**
  * A directory as the value of a secret: a gzipped tar archive without times, so that the same files give the same bytes.
- * Internal: not part of the supported API.
  */
 public final class DirectoryValue {
     /** A guest keeps the files in its memory. */

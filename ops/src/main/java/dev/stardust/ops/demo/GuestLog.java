@@ -76,7 +76,7 @@ public final class GuestLog {
         return diskSha256OfEachBoot().stream().findFirst();
     }
 
-    /** Like {@link #diskSha256}, for all boots in the log. Internal: not part of the supported API. */
+    /** Like {@link #diskSha256}, for all boots in the log. */
     public List<String> diskSha256OfEachBoot() {
         return lines.stream()
                 .filter(l -> l.startsWith("disk sha256="))

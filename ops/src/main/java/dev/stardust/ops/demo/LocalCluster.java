@@ -120,7 +120,7 @@ public class LocalCluster implements AutoCloseable {
         return node(member).start(tokenFile, options, member.wrap());
     }
 
-    /** Returns a node's arguments, for a test that runs it without a process. Internal: not part of the supported API. */
+    /** Returns a node's arguments, for a test that runs it without a process. */
     protected List<String> arguments(Member member) {
         return node(member).arguments(tokenFile, options);
     }
@@ -196,12 +196,12 @@ public class LocalCluster implements AutoCloseable {
         });
     }
 
-    /** Like {@link #form}, with TLS and host keys, as in a cluster of several machines. Internal: not part of the supported API. */
+    /** Like {@link #form}, with TLS and host keys, as in a cluster of several machines. */
     public void formWithTls(int timeoutMs) throws IOException {
         form(timeoutMs, true);
     }
 
-    /** Lets a subclass configure a new cluster before the other nodes join. Internal: not part of the supported API. */
+    /** Lets a subclass configure a new cluster before the other nodes join. */
     protected void beforeJoins(Member first) {}
 
     /** Finds a member's node processes in {@code /proc}. */

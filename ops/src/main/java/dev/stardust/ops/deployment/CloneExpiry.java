@@ -13,7 +13,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 
-/** Removes the clones whose time is up, while this node is the leader. Internal: not part of the supported API. */
+/** Removes the clones whose time is up, while this node is the leader. */
 public final class CloneExpiry implements AutoCloseable {
     private static final long POLL_MS = 2_000;
 

@@ -14,7 +14,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
-/** Removes what belongs to a clone besides its VMs: its volumes, networks and snapshots. Internal: not part of the supported API. */
+/** Removes what belongs to a clone besides its VMs: its volumes, networks and snapshots. */
 public record CloneRemoval(
         Supplier<Catalog> catalog, Supplier<SnapshotDesk> snapshots, VolumeService volumes, NetworkService networks) {
     /** The clone's VMs must be gone. Anything that another VM has come to use is kept. */

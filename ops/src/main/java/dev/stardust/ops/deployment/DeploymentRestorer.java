@@ -40,7 +40,7 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Restores a deployment from one of its snapshots, or starts a clone of one. The leader does the work. Internal: not part of the supported API. */
+/** Restores a deployment from one of its snapshots, or starts a clone of one. The leader does the work. */
 public record DeploymentRestorer(
         Supplier<Catalog> catalog,
         Supplier<Leader> leader,

@@ -27,7 +27,7 @@ import java.util.UUID;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
-/** Takes, lists, schedules and removes the snapshots of whole deployments. Internal: not part of the supported API. */
+/** Takes, lists, schedules and removes the snapshots of whole deployments. */
 public record DeploymentSnapshotService(
         Supplier<Catalog> catalog, Supplier<Leader> leader, Supplier<SnapshotDesk> snapshots) {
     private static final int MAX_MESSAGE_LENGTH = 1_000;

@@ -36,7 +36,7 @@ import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Stops and removes deployments. Internal: not part of the supported API. */
+/** Stops and removes deployments. */
 public record DeploymentTeardown(Supplier<Catalog> catalog, VmService vms, DeploymentViews views, CloneRemoval clones) {
     /** Further requests wait here, because they would time out in the scheduler's queue. */
     private static final int MAX_OPEN_REQUESTS = 200;

@@ -34,8 +34,6 @@ import java.util.concurrent.TimeUnit;
 /**
  * Completes the downloads of images that VMs already use ({@link ImageLoad}), and serves their missing chunks to all
  * hosts meanwhile. A download resumes after a restart, and on another host if this one is down.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class ImageLoader implements AutoCloseable {
     private static final long POLL_MS = 500;

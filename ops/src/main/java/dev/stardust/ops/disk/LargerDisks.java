@@ -31,8 +31,6 @@ import java.util.function.Supplier;
 /**
  * Creates the manifests (chunk lists) of VM disks that are larger than their image. Such a manifest has the image's
  * chunks followed by a hole, and all disks of the same image and size share it.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class LargerDisks implements ResolvedSpec.Sizes {
     private static final int MAX_KNOWN = 1000;

@@ -43,7 +43,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Prepares this host for a reboot or a power-off: it lets a drain move the running VMs away, and shuts the others down. It
- * also works without a majority. Internal: not part of the supported API.
+ * also works without a majority.
  */
 public final class HostShutdown implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(HostShutdown.class);

@@ -8,8 +8,6 @@ import java.nio.file.Files;
 /**
  * The version of this installation. The commit is kept outside the jars, so that a commit that changes no code
  * invalidates neither class archives nor Secure Boot signatures.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class ProductVersion {
     private static final String UNKNOWN = "unknown";

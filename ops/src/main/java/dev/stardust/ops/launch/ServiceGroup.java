@@ -11,8 +11,6 @@ import java.nio.file.attribute.PosixFilePermissions;
 /**
  * The Unix group whose members may use the node of the systemd service. Root grants that access by giving the data
  * directory to the group.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class ServiceGroup {
     private static final String NAME = "stardust";

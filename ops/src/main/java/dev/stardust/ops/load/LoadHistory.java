@@ -16,8 +16,6 @@ import java.util.stream.Stream;
 
 /**
  * The load of a host and its VMs: every sample of the last hour, and five-minute means of the last day. Thread-safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class LoadHistory {
     public static final int STEP_S = 10;

@@ -27,11 +27,7 @@ import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Fills this host's {@link LoadHistory}, and serves it to other hosts at {@code /user/history}.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Fills this host's {@link LoadHistory}, and serves it to other hosts at {@code /user/history}. */
 public final class LoadRecorder implements AutoCloseable {
     public static final String NAME = "history";
 

@@ -10,11 +10,7 @@ import java.net.StandardSocketOptions;
 import java.nio.channels.DatagramChannel;
 import java.util.concurrent.ThreadLocalRandom;
 
-/**
- * Finds free loopback ports for nodes on this machine.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Finds free loopback ports for nodes on this machine. */
 public final class FreePorts {
     /** The distance between the port bases of two nodes. */
     public static final int PORTS_PER_NODE = 10;

@@ -13,8 +13,6 @@ import java.util.function.UnaryOperator;
 /**
  * A node that runs as a background process on this machine.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param name the host's name
  * @param address the address that it listens on
  * @param portBase its first port

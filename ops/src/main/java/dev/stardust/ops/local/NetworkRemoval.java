@@ -20,8 +20,6 @@ import java.util.function.UnaryOperator;
 /**
  * Removes the NAT bridge, DHCP server and router of a killed host, which would otherwise stay until the machine
  * reboots.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class NetworkRemoval {
     private NetworkRemoval() {}

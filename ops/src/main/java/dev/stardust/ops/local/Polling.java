@@ -5,11 +5,7 @@ import dev.stardust.cluster.retry.RetryPolicy;
 import java.time.Duration;
 import java.util.function.BooleanSupplier;
 
-/**
- * Waits for a condition by checking it every 100 ms.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Waits for a condition by checking it every 100 ms. */
 public final class Polling {
     private Polling() {}
 

@@ -13,11 +13,7 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 
-/**
- * Finds processes in {@code /proc} by their command line, and kills them.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Finds processes in {@code /proc} by their command line, and kills them. */
 public final class Processes {
     private static final Path PROC = Path.of("/proc");
     private static final int KILL_TIMEOUT_S = 10;

@@ -17,11 +17,7 @@ import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Starts a node's part in encryption at rest, and reports its progress.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Starts a node's part in encryption at rest, and reports its progress. */
 public final class EncryptionRuntime {
     private static final Logger LOG = LoggerFactory.getLogger(EncryptionRuntime.class);
 

@@ -19,8 +19,6 @@ import java.util.concurrent.CompletionStage;
  * A node that is only partly in the cluster: it has a reserved host name or is a Raft peer, but has no host entry.
  * Either it is joining, or its join or leave was interrupted.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param name the name that is reserved for it, else its id
  * @param address host:port of its API; empty until it is a Raft peer
  * @param joining whether its name is still reserved

@@ -14,11 +14,7 @@ import java.util.Arrays;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 
-/**
- * Obtains a node's master key from the file or the command in its settings. Methods block.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Obtains a node's master key from the file or the command in its settings. Methods block. */
 public record MasterKeySource(Settings settings) {
     public static final String MISSING =
             "the node has no master key: start it with --master-key-file or --master-key-command";

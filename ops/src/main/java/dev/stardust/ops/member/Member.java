@@ -155,7 +155,7 @@ public final class Member implements AutoCloseable {
                 new MasterKeySource(settings).unlock(identity.cluster()));
     }
 
-    /** Starts a node with the keys that its Raft store uses. Internal: not part of the supported API. */
+    /** Starts a node with the keys that its Raft store uses. */
     public static Member start(
             Settings settings,
             Identity identity,
@@ -318,17 +318,14 @@ public final class Member implements AutoCloseable {
         return lease.lacksMajority();
     }
 
-    /** Internal: not part of the supported API. */
     public Liveness liveness() {
         return lease;
     }
 
-    /** Internal: not part of the supported API. */
     public StoreChecks checks() {
         return checks;
     }
 
-    /** Internal: not part of the supported API. */
     public HostMirrors mirrors() {
         return vms.replicas().mirrors();
     }
@@ -342,7 +339,6 @@ public final class Member implements AutoCloseable {
         return vms.replicas();
     }
 
-    /** Internal: not part of the supported API. */
     public HostShutdown shutdown() {
         return shutdown;
     }
@@ -373,7 +369,7 @@ public final class Member implements AutoCloseable {
                 .toList();
     }
 
-    /** Returns why the scheduler places no containers here, as found at the node's start. Internal: not part of the supported API. */
+    /** Returns why the scheduler places no containers here, as found at the node's start. */
     public Optional<String> containerProblem() {
         return catalog.now().find(Kind.HOSTS, identity.hostId()).map(HostEntry::containerProblem);
     }
@@ -383,7 +379,7 @@ public final class Member implements AutoCloseable {
         return vms.hypervisors();
     }
 
-    /** Returns the state of the VMM's self-test, if this node runs one. Internal: not part of the supported API. */
+    /** Returns the state of the VMM's self-test, if this node runs one. */
     public Optional<SelfTestResult> selfTest() {
         return vms.selfTest().map(SelfTestRuntime::result);
     }
@@ -396,7 +392,6 @@ public final class Member implements AutoCloseable {
         return registry;
     }
 
-    /** Internal: not part of the supported API. */
     public SecretStore secrets() {
         return new SecretStore(catalog(), keys, chunks().tier());
     }
@@ -406,12 +401,10 @@ public final class Member implements AutoCloseable {
         return keys;
     }
 
-    /** Internal: not part of the supported API. */
     public ClusterKeyStore keyStore() {
         return keys;
     }
 
-    /** Internal: not part of the supported API. */
     public EncryptionRuntime encryption() {
         return encryption;
     }
@@ -420,7 +413,6 @@ public final class Member implements AutoCloseable {
         return storage.chunks();
     }
 
-    /** Internal: not part of the supported API. */
     public BucketTier buckets() {
         return storage.buckets();
     }
@@ -429,22 +421,18 @@ public final class Member implements AutoCloseable {
         return storage.store();
     }
 
-    /** Internal: not part of the supported API. */
     public ImageLoader imageLoader() {
         return imageLoader;
     }
 
-    /** Internal: not part of the supported API. */
     public HostTiers tiers() {
         return storage.tiers();
     }
 
-    /** Internal: not part of the supported API. */
     public MemoryRuntime memoryRuntime() {
         return memoryRuntime;
     }
 
-    /** Internal: not part of the supported API. */
     public FileSystemMeter fileSystems() {
         return vms.fileSystems();
     }
@@ -462,7 +450,6 @@ public final class Member implements AutoCloseable {
         return io.submit(work::run);
     }
 
-    /** Internal: not part of the supported API. */
     public FileExecutor io() {
         return io;
     }
@@ -499,7 +486,6 @@ public final class Member implements AutoCloseable {
         return vmClient().ask(vm, timeout, what, message);
     }
 
-    /** Internal: not part of the supported API. */
     public VmClient vmClient() {
         return new VmClient(catalog, hostDesk());
     }

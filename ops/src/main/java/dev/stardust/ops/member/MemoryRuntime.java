@@ -18,11 +18,7 @@ import java.io.IOException;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
 
-/**
- * Starts the components that watch a host's memory and CPUs.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Starts the components that watch a host's memory and CPUs. */
 public final class MemoryRuntime {
     private static final long KSM_POLL_MS = 1_000;
 

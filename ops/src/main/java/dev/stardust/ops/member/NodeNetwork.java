@@ -9,7 +9,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
 
-/** Opens the guest networks of a node. Internal: not part of the supported API. */
+/** Opens the guest networks of a node. */
 public final class NodeNetwork {
     private NodeNetwork() {}
 

@@ -48,8 +48,6 @@ import dev.stardust.vm.dedup.HostUsage;
 /**
  * Registers every actor message that is sent between nodes under a stable id. An id must never be reused for another
  * message.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class NodeWireTypes {
     private NodeWireTypes() {}

@@ -6,8 +6,7 @@ import dev.stardust.vm.catalog.Picture;
 
 /**
  * Decides whether a host must replicate its chunks again, because writes have missed their owners. Until it has, a chunk
- * may have too few copies, or all of them in one zone. It is a pure state machine. Internal: not part of the supported
- * API.
+ * may have too few copies, or all of them in one zone. It is a pure state machine.
  */
 public final class OwedCopies {
     /** A node does not know which writes it accepted before its restart. */

@@ -111,7 +111,6 @@ public final class Bundles {
 
     /**
      * The ports and host directories that a bundle declares. The VM gets only those that a {@link Run} request lists.
-     * Internal: not part of the supported API.
      *
      * @param ports the published ports, such as 8080:80
      * @param directories the mount points of host directories; a bundle has no host paths
@@ -132,7 +131,7 @@ public final class Bundles {
     }
 
     /**
-     * A host directory that a bundle declares. Internal: not part of the supported API.
+     * A host directory that a bundle declares.
      *
      * @param path the mount point in the guest, as the bundle's author wrote it
      * @param readOnly whether the original VM could only read the directory

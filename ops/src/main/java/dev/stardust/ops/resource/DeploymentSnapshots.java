@@ -3,7 +3,7 @@ package dev.stardust.ops.resource;
 import dev.stardust.ops.resource.Deployments.Plan;
 import java.util.List;
 
-/** The API operations on snapshots and clones of whole deployments. Internal: not part of the supported API. */
+/** The API operations on snapshots and clones of whole deployments. */
 public final class DeploymentSnapshots {
     public static final Operation<Void, Snapshot[]> LIST = Operation.get(
                     "/deployment-snapshots", Snapshot[].class, "List the snapshots of all deployments, oldest first.")

@@ -7,8 +7,6 @@ import java.lang.annotation.Target;
 
 /**
  * Gives the OpenAPI description the structure of a field whose Java type does not show it, such as a JSON tree.
- *
- * <p>Internal: not part of the supported API.
  */
 @Retention(RetentionPolicy.RUNTIME)
 @Target(ElementType.RECORD_COMPONENT)

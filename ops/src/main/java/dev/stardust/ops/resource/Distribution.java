@@ -4,11 +4,7 @@ import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.vm.image.PublishedImage;
 
-/**
- * The API operations for images that are published in a directory, in a bucket or on a web server.
- *
- * <p>Internal: not part of the supported Java API.
- */
+/** The API operations for images that are published in a directory, in a bucket or on a web server. */
 public final class Distribution {
     public static final Operation<Void, Publication> DESCRIBE = Operation.post(
                     "/images/{image}/publication",

@@ -2,7 +2,7 @@ package dev.stardust.ops.resource;
 
 import java.util.List;
 
-/** The API operations for encryption at rest and its keys. Internal: not part of the supported API. */
+/** The API operations for encryption at rest and its keys. */
 public final class Encryption {
     public static final String OFF = "off";
     public static final String CONVERTING = "converting";

@@ -5,8 +5,6 @@ import java.util.Map;
 
 /**
  * The messages of one client's stream of cluster events, which the API sends as server-sent events. Not thread-safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public interface EventStream {
     /** The media type of server-sent events. */

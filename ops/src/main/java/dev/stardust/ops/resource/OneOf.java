@@ -5,11 +5,7 @@ import java.lang.annotation.Retention;
 import java.lang.annotation.RetentionPolicy;
 import java.lang.annotation.Target;
 
-/**
- * Lists the values of a string field for the OpenAPI description.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Lists the values of a string field for the OpenAPI description. */
 @Retention(RetentionPolicy.RUNTIME)
 @Target(ElementType.RECORD_COMPONENT)
 public @interface OneOf {

@@ -37,8 +37,6 @@ public record Operation<Q, A>(
     /**
      * How long an API request holds back garbage collection, which could otherwise free chunks that the request uses but
      * that nothing in the cluster state refers to.
-     *
-     * <p>Internal: not part of the supported API.
      */
     public enum GcHold {
         /** The request does not hold back garbage collection. */

@@ -4,9 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.vm.catalog.ResizeEntry;
 import java.util.List;
 
-/**
- * The API operations that change the size and the devices of an existing VM. Internal: not part of the supported API.
- */
+/** The API operations that change the size and the devices of an existing VM. */
 public final class Resizes {
     public static final Operation<Size, Resized> UPDATE = Operation.post(
                     "/vms/{vm}/update",

@@ -1,10 +1,6 @@
 package dev.stardust.ops.resource;
 
-/**
- * The API operations of Secure Boot.
- *
- * <p>Internal: not part of the supported API.
- */
+/** The API operations of Secure Boot. */
 public final class SecureBoot {
     public static final Operation<Void, TrustEntry[]> LIST = Operation.get(
                     "/secure-boot/trusted",

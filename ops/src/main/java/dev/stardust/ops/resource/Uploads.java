@@ -55,10 +55,7 @@ public final class Uploads {
      * @param dataBytes the total number of bytes to send, or 0 if unknown
      */
     public record File(@Needed String file, String path, @Needed String mark, String image, long dataBytes) {
-        /**
-         * The file name of a request that only asks whether the node sees a directory that a VM is to share. Internal: not
-         * part of the supported API.
-         */
+        /** The file name of a request that only asks whether the node sees a directory that a VM is to share. */
         public static final String SHARED_DIRECTORY = "(shared directory)";
     }
 

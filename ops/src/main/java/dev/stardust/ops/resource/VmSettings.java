@@ -5,7 +5,7 @@ import java.util.Map;
 
 /**
  * The settings of a VM beyond {@link Vms.Made}, named as in a deployment file where that name is free. A setting that
- * has its default is missing. Internal: not part of the supported API.
+ * has its default is missing.
  *
  * @param secrets the host file or the cluster's secret for each file in /run/secrets, not its content
  * @param files the secret that is mounted at each path

@@ -7,7 +7,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
-/** The package's systemd service, which runs the node of the system's data directory. Internal: not part of the supported API. */
+/** The package's systemd service, which runs the node of the system's data directory. */
 public final class SystemService {
     static final Path DATA = Path.of("/var/lib/stardust");
 

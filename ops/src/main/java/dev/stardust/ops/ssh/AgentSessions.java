@@ -7,8 +7,6 @@ import java.util.Map;
 
 /**
  * Runs the guest agent's binary in one VM. All methods block, and the messages of exceptions can be shown to the user.
- *
- * <p>Internal: not part of the supported API.
  */
 public interface AgentSessions {
     String vm();

@@ -6,8 +6,6 @@ import java.util.regex.Pattern;
 /**
  * A port on this machine and the port in the guest to which it leads.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param localPort 0 for any free port
  */
 public record PortForward(int localPort, int guestPort) {

@@ -15,11 +15,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.function.Consumer;
 
-/**
- * Forwards TCP connections from ports of this machine to the loopback interface of a guest.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Forwards TCP connections from ports of this machine to the loopback interface of a guest. */
 public final class PortForwarder implements AutoCloseable {
     /** Leaves most of a host's 256 sessions to other users. Further connections wait. */
     private static final int MAX_CONNECTIONS = 64;

@@ -34,8 +34,6 @@ import org.apache.sshd.server.session.SessionFactory;
 /**
  * Serves one SSH connection on a pair of streams, as the {@code ProxyCommand} of an SSH client. It opens no socket, so
  * the client needs no credentials: the node checks the caller's token on each request.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class SshProxy {
     /** OpenSSH reports that its output is closed only to a server whose name starts like its own. */

@@ -12,7 +12,7 @@ import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 
-/** Compares the copies of the replicated volumes and disks that this host leads. Internal: not part of the supported API. */
+/** Compares the copies of the replicated volumes and disks that this host leads. */
 public record MirrorCheck(HostMirrors mirrors) {
     /** @param repaired the number of regions */
     record Result(long repaired, List<String> mismatches, List<String> skipped) {

@@ -38,7 +38,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Runs the checks of this host's chunks, in the background and on request, one at a time. Its actor is {@code
- * /user/checks}. Internal: not part of the supported API.
+ * /user/checks}.
  */
 public final class StoreChecks implements AutoCloseable {
     public static final String NAME = "checks";

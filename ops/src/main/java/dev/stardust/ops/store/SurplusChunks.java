@@ -20,8 +20,7 @@ import java.util.function.BooleanSupplier;
 import java.util.function.LongPredicate;
 
 /**
- * Removes the chunks that belong on other hosts, once those hosts have verified their copies. Calls block. Internal: not
- * part of the supported API.
+ * Removes the chunks that belong on other hosts, once those hosts have verified their copies. Calls block.
  *
  * @param chunkPlacement the lock that a replication pass also holds
  */

@@ -40,11 +40,7 @@ import java.util.stream.StreamSupport;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Runs the storage tiers of a host in the background, and reports their state. Thread safe.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Runs the storage tiers of a host in the background, and reports their state. Thread safe. */
 public final class HostTiers implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(HostTiers.class);
     private static final long TICK_MS = 1_000;

@@ -10,11 +10,7 @@ import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
-/**
- * The actor, at {@code /user/tiers}, that reports the storage tiers of this host to other hosts.
- *
- * <p>Internal: not part of the supported API.
- */
+/** The actor, at {@code /user/tiers}, that reports the storage tiers of this host to other hosts. */
 public final class TierQueries {
     public static final String NAME = "tiers";
 

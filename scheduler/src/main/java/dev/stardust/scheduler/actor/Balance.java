@@ -210,7 +210,7 @@ public record Balance(HostDesk hosts) {
         });
     }
 
-    /** Returns the host that a VM can migrate to unnoticed, or fails with the reason. Internal: not part of the supported API. */
+    /** Returns the host that a VM can migrate to unnoticed, or fails with the reason. */
     public CompletionStage<String> otherHost(Picture picture, String name) {
         String host = picture.placed(name).host();
         VmEntry vm = picture.vms().get(name);

@@ -40,7 +40,7 @@ public record Deploy(
         implements SchedulerRequest, ClusterMessage {
     private static final Duration ADD_TIMEOUT = Duration.ofMinutes(1);
 
-    /** The position of a message in its request. Internal: not part of the supported API. */
+    /** The position of a message in its request. */
     public record Part(String upload, int index, int count) {}
 
     /** A request that fits in one message. */

@@ -35,7 +35,6 @@ public record DeployOptions(
         List<DiskResize> resizes,
         Set<String> live,
         @JsonInclude(JsonInclude.Include.NON_NULL) Purpose purpose) {
-    /** Internal: not part of the supported API. */
     public enum Purpose {
         /** The request lists only some VMs of the current revision, whose images stay as they are. */
         PARTIAL,
@@ -45,7 +44,7 @@ public record DeployOptions(
         ONLY
     }
 
-    /** In {@code freshDisks}, stands for every VM that the deploy reaches, apart from file servers. Internal: not part of the supported API. */
+    /** In {@code freshDisks}, stands for every VM that the deploy reaches, apart from file servers. */
     public static final String ALL_VMS = "*";
 
     /** Options that neither prune VMs nor reset disks. */
@@ -116,7 +115,7 @@ public record DeployOptions(
         return purpose == Purpose.PARTIAL;
     }
 
-    /** Whether the request deploys a file or rolls back, and so may replace an unfinished deploy. Internal: not part of the supported API. */
+    /** Whether the request deploys a file or rolls back, and so may replace an unfinished deploy. */
     public boolean replacesStuck() {
         return revision != null && plan == null && !partial() && !scales();
     }

@@ -55,7 +55,7 @@ public final class Leader {
         this(leader, hosts, null);
     }
 
-    /** Creates a client whose requests fail as soon as the leader goes down. Internal: not part of the supported API. */
+    /** Creates a client whose requests fail as soon as the leader goes down. */
     public Leader(Supplier<Optional<String>> leader, Hosts hosts, Catalog catalog) {
         this.catalog = catalog;
         this.leader = leader;
@@ -70,13 +70,13 @@ public final class Leader {
         return decide(() -> ask(leader.get().orElse(""), what, request));
     }
 
-    /** Like {@link #decide} with a {@link Deploy}, which may be larger than a message. Internal: not part of the supported API. */
+    /** Like {@link #decide} with a {@link Deploy}, which may be larger than a message. */
     public CompletionStage<Decision> deploy(String deployment, List<VmEntry> vms, DeployOptions options) {
         var parts = DeployParts.split(deployment, vms, options);
         return decide(() -> send(leader.get().orElse(""), deployment, parts));
     }
 
-    /** Submits a step of a move, and completes when it has started. Internal: not part of the supported API. */
+    /** Submits a step of a move, and completes when it has started. */
     public CompletionStage<Decision> start(Picture picture, MoveStep step) {
         return decide(
                 "reserving capacity on " + picture.hostName(step.target()), replyTo -> MoveRequests.of(step, replyTo));

@@ -25,8 +25,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
 
 /**
- * The hosts' verdicts on which changes of a deploy they can apply to running VMs. Internal: not part of the supported
- * API.
+ * The hosts' verdicts on which changes of a deploy they can apply to running VMs.
  *
  * @param needsRestart by VM, the reason for each field that cannot change live. Lists only running Linux VMs whose size
  *     or devices change

@@ -21,7 +21,7 @@ import org.apache.pekko.actor.typed.ActorRef;
 
 /**
  * A scheduler request to move stopped VMs or an unused volume, or to copy volumes. The scheduler reserves the target. The source host then
- * runs the move and reports its progress. Internal: not part of the supported API.
+ * runs the move and reports its progress.
  *
  * @param restarts the VMs that may be shut down for the move
  */

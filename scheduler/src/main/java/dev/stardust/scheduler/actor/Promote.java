@@ -12,10 +12,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 import org.apache.pekko.actor.typed.ActorRef;
 
-/**
- * A scheduler request to continue an update that is held after its canaries, or to roll it back. Internal: not part of the
- * supported API.
- */
+/** A scheduler request to continue an update that is held after its canaries, or to roll it back. */
 public record Promote(String deployment, boolean back, ActorRef<Scheduler.Decided> replyTo)
         implements SchedulerRequest, ClusterMessage {
     @Override

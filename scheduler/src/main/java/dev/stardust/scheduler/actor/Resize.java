@@ -34,7 +34,7 @@ import org.apache.pekko.actor.typed.ActorRef;
 
 /**
  * A scheduler request to change a VM's size or devices without a restart. The plan reserves the new resources, and
- * {@link ResizeExecutor} has the host apply them. Internal: not part of the supported API.
+ * {@link ResizeExecutor} has the host apply them.
  *
  * @param packedVms the entry that the change is based on, and the wanted entry
  * @param timeoutS how long the guest may take for each step

@@ -8,7 +8,7 @@ import java.util.Set;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
- * A scheduler request to give a deployment the state of a snapshot. Internal: not part of the supported API.
+ * A scheduler request to give a deployment the state of a snapshot.
  *
  * @param packed a {@link RestorePlan.Wanted} as compressed JSON
  */

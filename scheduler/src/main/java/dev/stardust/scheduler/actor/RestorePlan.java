@@ -36,7 +36,7 @@ import java.util.stream.Stream;
 
 /**
  * Checks a restore or a clone of a deployment against quotas, capacity and names, and builds the transaction that begins it. Has no
- * side effects. Internal: not part of the supported API.
+ * side effects.
  */
 public final class RestorePlan {
     /**

@@ -235,7 +235,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     }
 
     /**
-     * Creates a scheduler that grows the disks of a stopped VM when it moves the VM. Internal: not part of the supported API.
+     * Creates a scheduler that grows the disks of a stopped VM when it moves the VM.
      *
      * @param resize returns an entry whose disks have the sizes of its revision
      */

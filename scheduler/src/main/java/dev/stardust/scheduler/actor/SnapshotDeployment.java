@@ -21,7 +21,7 @@ import org.apache.pekko.actor.typed.ActorRef;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A scheduler request to snapshot a whole deployment. Its VMs can be neither moved nor deployed meanwhile. Internal: not part of the supported API. */
+/** A scheduler request to snapshot a whole deployment. Its VMs can be neither moved nor deployed meanwhile. */
 public record SnapshotDeployment(DeploymentSnapshotter.Request request, ActorRef<Scheduler.Decided> replyTo)
         implements SchedulerRequest, ClusterMessage {
     private static final Logger LOG = LoggerFactory.getLogger(SnapshotDeployment.class);

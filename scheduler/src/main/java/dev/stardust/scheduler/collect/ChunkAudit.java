@@ -24,7 +24,7 @@ import org.agrona.collections.LongHashSet;
 
 /**
  * Finds the referenced chunks that this host should have and lacks, and fetches them from other hosts or a bucket. Used by
- * one thread, for one run. Internal: not part of the supported API.
+ * one thread, for one run.
  */
 public final class ChunkAudit {
     private static final int BATCH = 1_024;

@@ -83,7 +83,7 @@ public final class Collector implements AutoCloseable {
         this(registry, catalog, hosts, events, null, null);
     }
 
-    /** Creates a collector that also collects the cluster's buckets. Internal: not part of the supported API. */
+    /** Creates a collector that also collects the cluster's buckets. */
     public Collector(
             Registry registry,
             Catalog catalog,

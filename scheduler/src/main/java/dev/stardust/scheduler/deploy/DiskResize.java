@@ -2,7 +2,7 @@ package dev.stardust.scheduler.deploy;
 
 /**
  * A disk whose size differs from the size in the deployment file. The node that receives the deploy request computes
- * these, because the planner cannot read disk manifests. Internal: not part of the supported API.
+ * these, because the planner cannot read disk manifests.
  *
  * @param from the manifest that an existing disk starts from
  * @param fromMib the size of that disk

@@ -33,7 +33,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Puts the VMs of an idle clone to sleep together, and wakes them all once a request has woken one. Only traffic from outside the
- * clone counts as use. Runs on the leader. Thread-safe. Internal: not part of the supported API.
+ * clone counts as use. Runs on the leader. Thread-safe.
  */
 public final class IdleClones {
     private static final Logger LOG = LoggerFactory.getLogger(IdleClones.class);

@@ -75,7 +75,7 @@ public final class Caretaker implements AutoCloseable {
     }
 
     /**
-     * Starts reconciling immediately. Internal: not part of the supported API.
+     * Starts reconciling immediately.
      *
      * @param withDisks returns the entry of a VM that fails over with its disks: those of its replicas, or those of its snapshot at their current size
      */

@@ -15,7 +15,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Predicate;
 
-/** Measures the CPU load of a Linux host between two calls. Not thread-safe. Internal: not part of the supported API. */
+/** Measures the CPU load of a Linux host between two calls. Not thread-safe. */
 public final class CpuMeter {
     private static final Duration TIMEOUT = Duration.ofSeconds(10);
 

@@ -12,7 +12,7 @@ import dev.stardust.vm.worker.Workers;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 
-/** Keeps the {@link CpuUseEntry} of a Linux host current. Internal: not part of the supported API. */
+/** Keeps the {@link CpuUseEntry} of a Linux host current. */
 public final class CpuPublisher implements AutoCloseable {
     private static final long POLL_MS = 1_000;
     private static final long MAX_INTERVAL_MS = 60_000;

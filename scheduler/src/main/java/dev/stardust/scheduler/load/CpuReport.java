@@ -16,8 +16,6 @@ import java.util.stream.Collectors;
 
 /**
  * Smooths the CPU load of one host, and decides when it is worth a write to the cluster state. Not thread-safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class CpuReport {
     /** The time constant of the moving average is this many times the setting {@code rebalance-after}. */

@@ -8,7 +8,7 @@ import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import java.util.List;
 
-/** Writes a host's measurements to the cluster state, where they expire with its lease. Calls block. Internal: not part of the supported API. */
+/** Writes a host's measurements to the cluster state, where they expire with its lease. Calls block. */
 public record HostReports<T>(Catalog catalog, Kind<T> kind, String host) {
     public void put(T report) {
         write(new Op.Put(kind.key(host), kind.write(report), LeaseKeeper.leaseOf(host)));

@@ -5,7 +5,7 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VmEntry;
 
 /**
- * What a VM adds to the CPUs of a host. Internal: not part of the supported API.
+ * What a VM adds to the CPUs of a host.
  *
  * @param millicores its measured load, in thousandths of one CPU
  */

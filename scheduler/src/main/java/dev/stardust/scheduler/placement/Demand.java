@@ -133,10 +133,7 @@ public record Demand(
                 CpuNeed.of(picture, vm));
     }
 
-    /**
-     * Like {@link #of}, for a VM that may leave its host. Its memory there is what the move would free. Internal: not part
-     * of the supported API.
-     */
+    /** Like {@link #of}, for a VM that may leave its host. Its memory there is what the move would free. */
     public static Demand leaving(Picture picture, VmEntry vm, String hypervisor) {
         Demand any = of(picture, vm, hypervisor);
         String source = picture.placed(any.vm).host();
@@ -158,7 +155,7 @@ public record Demand(
 
     /**
      * Returns a copy for a VM that starts with this spec. A host that would refuse its saved memory is the last choice,
-     * or no choice if the VM has nothing to boot instead. Internal: not part of the supported API.
+     * or no choice if the VM has nothing to boot instead.
      */
     public Demand starting(Picture picture, ResolvedSpec spec) {
         String saved = StartSource.of(spec).isColdBoot() ? null : spec.cpus().features();
@@ -186,7 +183,7 @@ public record Demand(
         return id -> unfitOn.apply(id).or(() -> more.apply(id));
     }
 
-    /** Returns a copy for the live migration of a guest with this status. Internal: not part of the supported API. */
+    /** Returns a copy for the live migration of a guest with this status. */
     public Demand migrating(Picture picture, VmView guest) {
         Function<String, Optional<String>> refusals =
                 CpuFit.refusals(picture, picture.vms().get(vm).spec(), guest.hypervisorName(), guest.cpuFeatures());

@@ -15,7 +15,6 @@ import java.util.stream.Collectors;
 
 /**
  * Decides whether a move may restart VMs now, given the {@code maxUnavailable} of their deployments. Has no side effects.
- * Internal: not part of the supported API.
  *
  * @param views the status of the VMs on {@link #hostsToAsk}; a VM without one counts as unavailable
  */

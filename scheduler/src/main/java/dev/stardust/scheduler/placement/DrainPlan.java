@@ -66,7 +66,7 @@ public final class DrainPlan {
     public record Step(String vm, Fate fate, String to, String why) {}
 
     /**
-     * Plans a drain, which need not have started. Internal: not part of the supported API.
+     * Plans a drain, which need not have started.
      *
      * @param views the status of the VMs as the host reports it
      */
@@ -110,7 +110,7 @@ public final class DrainPlan {
         return List.copyOf(steps.values());
     }
 
-    /** Makes the moves wait that would take too many VMs of a deployment down. Internal: not part of the supported API. */
+    /** Makes the moves wait that would take too many VMs of a deployment down. */
     public DrainPlan within(Disruptions limits) {
         Set<String> planned = new HashSet<>();
         for (Step step : vms()) {

@@ -116,7 +116,7 @@ public final class FailoverPlan {
                                         .isPresent()));
     }
 
-    /** Whether a VM fails over with all the data that it has flushed. Internal: not part of the supported API. */
+    /** Whether a VM fails over with all the data that it has flushed. */
     public static boolean losesNothing(VmEntry vm) {
         Extras extras = vm.spec().extras();
         return vm.failsOver()
@@ -202,7 +202,7 @@ public final class FailoverPlan {
                 : next.with(onReplicas(next.spec().booting(), next));
     }
 
-    /** Names the data that a VM starts from if its host dies. Internal: not part of the supported API. */
+    /** Names the data that a VM starts from if its host dies. */
     public static String source(Picture picture, VmEntry entry) {
         return entry.ruled().from() == Rules.Origin.SNAPSHOT
                 ? "its latest snapshot"

@@ -33,7 +33,7 @@ public final class FenceCore {
         leaseUntilNs = untilNs;
     }
 
-    /** Sets the length of the lease. Internal: not part of the supported API. */
+    /** Sets the length of the lease. */
     public void leaseLasts(long ms) {
         leaseNs = TimeUnit.MILLISECONDS.toNanos(ms);
     }

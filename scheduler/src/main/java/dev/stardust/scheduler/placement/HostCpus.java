@@ -7,7 +7,7 @@ import java.math.BigDecimal;
 import java.util.Optional;
 
 /**
- * The CPUs of a host as placement sees them. Internal: not part of the supported API.
+ * The CPUs of a host as placement sees them.
  *
  * @param count the number of CPUs
  * @param allowedVcpus the limit from the cluster setting {@code cpu-ratio}

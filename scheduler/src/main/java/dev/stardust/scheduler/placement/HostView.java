@@ -188,7 +188,7 @@ public record HostView(
         return new ArrayList<>(views.values());
     }
 
-    /** Returns the host with this id. Fails with NOT_FOUND. Internal: not part of the supported API. */
+    /** Returns the host with this id. Fails with NOT_FOUND. */
     public static HostView find(List<HostView> hosts, String id) {
         return hosts.stream()
                 .filter(host -> host.id.equals(id))

@@ -21,7 +21,7 @@ import java.util.stream.Collectors;
 
 /**
  * Works out whether the other hosts could take all VMs that can fail over, if any one host or any one zone were lost. It
- * places them as {@link FailoverPlan} would. Has no side effects. Internal: not part of the supported API.
+ * places them as {@link FailoverPlan} would. Has no side effects.
  */
 public final class LossPlan {
     /** What may be lost at once. */

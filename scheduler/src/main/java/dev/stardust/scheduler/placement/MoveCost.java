@@ -11,7 +11,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.function.ToLongFunction;
 
-/** Estimates the bytes that a live migration sends to each target. Internal: not part of the supported API. */
+/** Estimates the bytes that a live migration sends to each target. */
 public final class MoveCost {
     /** A return sends one part in this many: the migration benchmark measures 0.08 against 0.42 for a first move. */
     private static final int RETURN_DIVISOR = 5;

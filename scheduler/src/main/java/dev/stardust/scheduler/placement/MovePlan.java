@@ -31,7 +31,7 @@ import java.util.stream.Stream;
 /**
  * Decides how a VM moves to another host, and what moves with it. The VMs that can migrate live move first, one by one.
  * The others then move in one {@link OfflineMove}. A plan describes only what is left to do, so the caller plans again
- * after each step. Has no side effects. Internal: not part of the supported API.
+ * after each step. Has no side effects.
  *
  * @param method {@code LIVE} if the next VM migrates live
  * @param vms the VM, followed by the VMs of its host that must move with it because they share volumes

@@ -8,11 +8,7 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VmEntry;
 import java.util.Optional;
 
-/**
- * Books memory by measured use, on the hosts where the cluster setting {@code overcommit} applies.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Books memory by measured use, on the hosts where the cluster setting {@code overcommit} applies. */
 public final class Overcommit {
     /** The share of a host's memory that placement leaves free for its VMs to grow. */
     private static final int RESERVE_PERCENT = 15;

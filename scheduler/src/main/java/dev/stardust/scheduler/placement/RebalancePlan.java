@@ -96,12 +96,12 @@ public final class RebalancePlan {
         return of(hosts, candidates, most, false);
     }
 
-    /** With {@code packs}, empties lightly used hosts instead of evening out memory. Internal: not part of the supported API. */
+    /** With {@code packs}, empties lightly used hosts instead of evening out memory. */
     public static List<Step> of(List<HostView> hosts, List<Candidate> candidates, int most, boolean packs) {
         return of(hosts, ZoneCounts.of(hosts), candidates, most, packs);
     }
 
-    /** Plans for some of the hosts, given the zones of all. Internal: not part of the supported API. */
+    /** Plans for some of the hosts, given the zones of all. */
     public static List<Step> of(
             List<HostView> hosts, ZoneCounts zones, List<Candidate> candidates, int most, boolean packs) {
         return new RebalancePlan(zones).plan(hosts, candidates, most, packs);
@@ -109,7 +109,6 @@ public final class RebalancePlan {
 
     /**
      * Explains, by VM name, the moves that placement rules still call for after the steps, but that no host can take.
-     * Internal: not part of the supported API.
      *
      * @param vms by name, including the VMs of the steps
      */
@@ -200,7 +199,7 @@ public final class RebalancePlan {
         return steps.subList(0, Math.min(most, steps.size()));
     }
 
-    /** Returns whether a host's own load is a reason to move VMs away. Internal: not part of the supported API. */
+    /** Returns whether a host's own load is a reason to move VMs away. */
     public static boolean mayGiveUpVms(HostView host, boolean packs) {
         return host.cpus().isOverloaded() || (packs && host.load() <= PackPlan.LIGHT);
     }

@@ -25,8 +25,7 @@ import java.util.stream.Collectors;
 
 /**
  * Chooses the hosts of a mirror's copies. In order of importance, they are not drained, are spread over the zones, have the
- * VM's other copies, have a copy already, and could run the VM. Has no side effects. Internal: not part of the supported
- * API.
+ * VM's other copies, have a copy already, and could run the VM. Has no side effects.
  */
 public final class StandbyPlan {
     private final Picture picture;

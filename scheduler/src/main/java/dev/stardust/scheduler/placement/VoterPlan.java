@@ -6,7 +6,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 
-/** Spreads the Raft voters over the zones. Has no side effects. Internal: not part of the supported API. */
+/** Spreads the Raft voters over the zones. Has no side effects. */
 public final class VoterPlan {
     /** A voter, and the listener that takes its vote. */
     public record Swap(String voter, String heir) {}

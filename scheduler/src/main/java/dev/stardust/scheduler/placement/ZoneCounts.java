@@ -9,7 +9,7 @@ import java.util.stream.Collectors;
 import org.pcollections.HashTreePMap;
 import org.pcollections.PMap;
 
-/** The number of VMs of each spread group in each zone, while a plan is made. Immutable. Internal: not part of the supported API. */
+/** The number of VMs of each spread group in each zone, while a plan is made. Immutable. */
 public final class ZoneCounts {
     private record Key(String group, String zone) {}
 

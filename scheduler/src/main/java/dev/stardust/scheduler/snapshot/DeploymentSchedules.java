@@ -14,7 +14,7 @@ import java.util.stream.Stream;
 
 /**
  * Decides which deployments are due for a scheduled snapshot, and which of their snapshots have expired. The existing snapshots
- * determine that, so a new leader continues the schedule. Not thread-safe. Internal: not part of the supported API.
+ * determine that, so a new leader continues the schedule. Not thread-safe.
  */
 public final class DeploymentSchedules {
     /** A snapshot that has failed, or is still being taken, is not due again before this time. */

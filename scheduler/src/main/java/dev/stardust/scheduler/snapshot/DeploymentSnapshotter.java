@@ -57,7 +57,7 @@ import java.util.function.Predicate;
 
 /**
  * Takes one snapshot of a whole deployment, on the leader. Stopped VMs and the volumes that no running VM writes to are saved
- * first, and must stay untouched until the running VMs are captured. Blocks. Internal: not part of the supported API.
+ * first, and must stay untouched until the running VMs are captured. Blocks.
  */
 public final class DeploymentSnapshotter {
     /** The wait for a VM that is starting, or for a volume that an earlier snapshot keeps busy while it is rebased. */

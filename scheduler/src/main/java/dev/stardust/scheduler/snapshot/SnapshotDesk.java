@@ -185,8 +185,7 @@ public final class SnapshotDesk {
     }
 
     /**
-     * Takes a memory snapshot and a device snapshot during one pause, and returns the device snapshot. Internal: not
-     * part of the supported API.
+     * Takes a memory snapshot and a device snapshot during one pause, and returns the device snapshot.
      *
      * @param label the label of the device snapshot
      * @param memoryName the name of the memory snapshot
@@ -341,7 +340,7 @@ public final class SnapshotDesk {
         return answer;
     }
 
-    /** Like the other {@code ask}, but fails only when the host's work on the subject stalls. Internal: not part of the supported API. */
+    /** Like the other {@code ask}, but fails only when the host's work on the subject stalls. */
     public <R> CompletionStage<R> ask(
             Picture picture,
             String host,
@@ -446,7 +445,7 @@ public final class SnapshotDesk {
 
     /**
      * Commits a change that adds a snapshot. VMs that still refer to a removed snapshot are detached first, because the
-     * new snapshot may reuse its name. Internal: not part of the supported API.
+     * new snapshot may reuse its name.
      */
     public <T> CompletionStage<T> register(String what, Function<Picture, Change<T>> add) {
         return catalog.<Optional<T>>change(what, picture -> {
@@ -460,7 +459,7 @@ public final class SnapshotDesk {
                         done -> done.isPresent() ? CompletableFuture.completedStage(done.get()) : register(what, add));
     }
 
-    /** Keeps a failover from restoring the content that a volume had before a reset. Internal: not part of the supported API. */
+    /** Keeps a failover from restoring the content that a volume had before a reset. */
     public CompletionStage<Void> volumeWasReset(String volume) {
         return catalog.change(
                 "recording the reset of volume " + volume,
@@ -502,7 +501,7 @@ public final class SnapshotDesk {
         return catalog.change("removing snapshot " + name, picture -> SnapshotRetention.remove(picture, name, force));
     }
 
-    /** Removes the snapshot of a deployment. Internal: not part of the supported API. */
+    /** Removes the snapshot of a deployment. */
     public CompletionStage<String> removeWhole(String name, boolean force) {
         return catalog.change(
                 "removing snapshot " + name, picture -> SnapshotRetention.removeWhole(picture, name, force));

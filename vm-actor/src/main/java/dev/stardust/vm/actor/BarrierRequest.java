@@ -5,7 +5,7 @@ import org.apache.pekko.actor.typed.ActorRef;
 
 /**
  * Advances one VM of a snapshot of several VMs. No VM is captured until all are paused, so none can have received a message
- * that its sender has not yet sent. Internal: not part of the supported API.
+ * that its sender has not yet sent.
  *
  * @param barrier see {@link dev.stardust.vm.spec.Keeping#barrier}
  */

@@ -38,7 +38,6 @@ public interface BaseSaver {
             this(entry, spec, storedBytes, pausedUs, error, null);
         }
 
-        /** Internal: not part of the supported API. */
         public static Saved failed(String error) {
             return new Saved(null, null, 0, 0, error);
         }
@@ -64,20 +63,12 @@ public interface BaseSaver {
             return CompletableFuture.completedStage(null);
         }
 
-        /**
-         * Returns hooks that only wait for {@code line} or {@code ready}.
-         *
-         * <p>Internal: not part of the supported API.
-         */
+        /** Returns hooks that only wait for {@code line} or {@code ready}. */
         public static Moment of(String line, CompletionStage<?> ready) {
             return new Moment(line, ready, Moment::nothing, Moment::nothing, () -> {});
         }
 
-        /**
-         * Returns hooks for an immediate snapshot.
-         *
-         * <p>Internal: not part of the supported API.
-         */
+        /** Returns hooks for an immediate snapshot. */
         public static Moment now(Runnable safe) {
             return new Moment(null, nothing(), Moment::nothing, Moment::nothing, safe);
         }
@@ -95,7 +86,7 @@ public interface BaseSaver {
     /** Completes when the snapshot in progress, if any, no longer needs to pause the VM or to keep it stopped. */
     CompletionStage<Void> goesOn(String vm);
 
-    /** Completes when the snapshot in progress, if any, has released the VM's disks. Internal: not part of the supported API. */
+    /** Completes when the snapshot in progress, if any, has released the VM's disks. */
     default CompletionStage<Void> finished(String vm) {
         return goesOn(vm);
     }

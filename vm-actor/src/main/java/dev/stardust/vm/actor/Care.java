@@ -49,7 +49,7 @@ public interface Care {
         return true;
     }
 
-    /** Returns the reply to a start request if the VM may not start now. Internal: not part of the supported API. */
+    /** Returns the reply to a start request if the VM may not start now. */
     default Optional<VmReply> startRefusal(String vm) {
         return Optional.empty();
     }
@@ -82,7 +82,7 @@ public interface Care {
         return true;
     }
 
-    /** Returns those of the host's CPU features that a booting guest gets. Internal: not part of the supported API. */
+    /** Returns those of the host's CPU features that a booting guest gets. */
     default CpuFeatureSet cpuBaseline(CpuFeatureSet host) {
         return host;
     }
@@ -100,12 +100,12 @@ public interface Care {
     /** Called when a VM has changed state. */
     default void changed(VmView vm) {}
 
-    /** Returns the deployment of a VM; empty if it has none. Internal: not part of the supported API. */
+    /** Returns the deployment of a VM; empty if it has none. */
     default String deploymentOf(String vm) {
         return "";
     }
 
-    /** Called when a guest has become unhealthy, or has recovered. Internal: not part of the supported API. */
+    /** Called when a guest has become unhealthy, or has recovered. */
     default void healthChanged(String vm, GuestView guest) {}
 
     /** Called when a guest has refused a process a SQLite database on a shared volume. */

@@ -13,7 +13,6 @@ import dev.stardust.cluster.protocol.ClusterMessage;
  */
 public record ConsolePart(byte[] data, int taken, boolean ended, boolean sized, String error)
         implements ClusterMessage {
-    /** Internal: not part of the supported API. */
     public static ConsolePart failed(String error) {
         return new ConsolePart(new byte[0], 0, true, false, error);
     }

@@ -25,7 +25,6 @@ public record CopyPart(byte[] data, long offset, long sizeBytes, int mode, boole
         return new CopyPart(NOTHING, 0, sizeBytes, mode, true, "");
     }
 
-    /** Internal: not part of the supported API. */
     public static CopyPart failed(String error) {
         return new CopyPart(NOTHING, 0, 0, 0, false, error);
     }

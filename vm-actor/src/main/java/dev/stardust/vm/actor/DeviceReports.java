@@ -32,14 +32,13 @@ public record DeviceReports(List<DeviceReport> devices, String error) implements
         return memoryBytes() + diskBytes();
     }
 
-    /** Returns the memory that the guest has touched. Internal: not part of the supported API. */
+    /** Returns the memory that the guest has touched. */
     public long memoryBytes() {
         return gauge("guest.bytes").sum();
     }
 
     /**
      * Returns the size of the writable layers of the VM's disks and volumes. An older node reports only the bytes written.
-     * Internal: not part of the supported API.
      */
     public long diskBytes() {
         return gauge(LAYERS).findFirst().orElseGet(() -> devices.stream()
@@ -61,11 +60,7 @@ public record DeviceReports(List<DeviceReport> devices, String error) implements
                         && device.metrics().gauges().getOrDefault("tcp_connections", 1L) == 0);
     }
 
-    /**
-     * Combines the device reports with the guest's metrics, which come from its agent and from its machine.
-     *
-     * <p>Internal: not part of the supported API.
-     */
+    /** Combines the device reports with the guest's metrics, which come from its agent and from its machine. */
     public static DeviceReports of(List<DeviceReport> devices, SortedMap<String, Long> ofAgent) {
         List<DeviceReport> all = new ArrayList<>();
         SortedMap<String, Long> guest = new TreeMap<>(ofAgent);
@@ -83,20 +78,12 @@ public record DeviceReports(List<DeviceReport> devices, String error) implements
         return new DeviceReports(all, "");
     }
 
-    /**
-     * Adds the memory that the VM's network helper processes use on the host.
-     *
-     * <p>Internal: not part of the supported API.
-     */
+    /** Adds the memory that the VM's network helper processes use on the host. */
     public DeviceReports withNetworkMemory(long bytes) {
         return withMemoryGauge("network.bytes", bytes);
     }
 
-    /**
-     * Adds the size of the writable layers, unless it is null.
-     *
-     * <p>Internal: not part of the supported API.
-     */
+    /** Adds the size of the writable layers, unless it is null. */
     public DeviceReports withLayers(Long bytes) {
         return bytes == null ? this : withMemoryGauge(LAYERS, bytes);
     }
@@ -110,7 +97,6 @@ public record DeviceReports(List<DeviceReport> devices, String error) implements
                 error);
     }
 
-    /** Internal: not part of the supported API. */
     public static DeviceReports failed(String error) {
         return new DeviceReports(List.of(), error);
     }

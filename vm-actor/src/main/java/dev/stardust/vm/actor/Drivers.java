@@ -13,11 +13,7 @@ import dev.stardust.vm.qemu.host.QemuDriver;
 import java.util.List;
 import java.util.concurrent.CompletionStage;
 
-/**
- * The {@link Driver}s of a node, and the limits that their starts share.
- *
- * <p>Internal: not part of the supported API.
- */
+/** The {@link Driver}s of a node, and the limits that their starts share. */
 public final class Drivers implements AutoCloseable {
     /** More than one, because a start also waits for files, chunks and other processes. More would all finish late. */
     private static final int STARTS_PER_PROCESSOR = 2;

@@ -32,7 +32,6 @@ public final class FirstReads {
         lists = new PrefetchLists(registry, ring, arrivals, watchMs, blocking);
     }
 
-    /** Internal: not part of the supported API. */
     public PrefetchLists lists() {
         return lists;
     }

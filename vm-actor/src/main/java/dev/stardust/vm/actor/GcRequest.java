@@ -12,7 +12,7 @@ import java.util.concurrent.CompletionStage;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
- * Asks a VM's host to collect the guest's garbage. Internal: not part of the supported API.
+ * Asks a VM's host to collect the guest's garbage.
  *
  * @param trigger the reason to record; null to only prepare the VM and list its JVMs and hooks
  */

@@ -5,8 +5,6 @@ import dev.stardust.vm.guest.GuestAddresses;
 /**
  * The addresses that a host has assigned to a guest. This type exists because the signature of {@link VmHost#network}
  * names it.
- *
- * <p>Internal: not part of the supported API.
  */
 public record GuestNetwork(GuestAddresses addresses) {
     static final GuestNetwork NONE = new GuestNetwork(GuestAddresses.NONE);

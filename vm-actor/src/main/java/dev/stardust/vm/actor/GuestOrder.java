@@ -32,11 +32,7 @@ public record GuestOrder(
         variables = Map.copyOf(variables);
     }
 
-    /**
-     * Returns this request with the main command's environment variables as defaults.
-     *
-     * <p>Internal: not part of the supported API.
-     */
+    /** Returns this request with the main command's environment variables as defaults. */
     public GuestOrder withEnvironmentOf(Workload workload) {
         if (workload == null) {
             return this;
@@ -46,7 +42,6 @@ public record GuestOrder(
         return new GuestOrder(command, all, folder, user, columns, rows, input, expected);
     }
 
-    /** Internal: not part of the supported API. */
     public boolean attachesToMainCommand() {
         return command.isEmpty();
     }

@@ -44,7 +44,6 @@ public record GuestPart(
         this(data, errors, taken, started, ended, code, error, more, false);
     }
 
-    /** Internal: not part of the supported API. */
     public static GuestPart of(ExecEvent event) {
         if (event instanceof ExecEvent.Moving) {
             GuestPart failed = failed("the VM is migrating. Try again when 'stardust ps' shows it as running");
@@ -66,7 +65,6 @@ public record GuestPart(
         return new GuestPart(NOTHING, false, 0, false, true, failed.code(), failed.error(), false);
     }
 
-    /** Internal: not part of the supported API. */
     public static GuestPart failed(String error) {
         return of(new ExecEvent.Failed(error));
     }

@@ -23,7 +23,7 @@ public record GuestView(
         this(ready, health, null, null);
     }
 
-    /** Returns why the guest is unhealthy. Internal: not part of the supported API. */
+    /** Returns why the guest is unhealthy. */
     public String whyUnhealthy() {
         return "its health check is failing" + (problem == null ? "" : ": " + problem);
     }

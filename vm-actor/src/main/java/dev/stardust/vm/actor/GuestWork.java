@@ -42,7 +42,7 @@ public final class GuestWork implements AutoCloseable {
         services = new GuestServices(data, boots.listener(), clockMs);
     }
 
-    /** Passes the disk sharing requests of guests to their workers. Internal: not part of the supported API. */
+    /** Passes the disk sharing requests of guests to their workers. */
     public void relayDiskRequests(Workers workers) {
         agents().onSetUp((vm, agent) -> DiskRelay.start(agent, request -> workers.machine(vm)
                 .orElseThrow()
@@ -51,45 +51,34 @@ public final class GuestWork implements AutoCloseable {
                         .bytes())));
     }
 
-    /** Lets guests use the cluster's secrets. Internal: not part of the supported API. */
+    /** Lets guests use the cluster's secrets. */
     public void useSecrets(SecretStore store) {
         agents().useSecrets(store);
     }
 
-    /** See {@link FreePages#find}. Internal: not part of the supported API. */
+    /** See {@link FreePages#find}. */
     public CompletionStage<byte[]> freePages(String vm) {
         return FreePages.find(agents(), vm);
     }
 
-    /** Internal: not part of the supported API. */
     public GuestAgents agents() {
         return services.agents();
     }
 
-    /** Internal: not part of the supported API. */
     public SessionMigrations migrations() {
         return services.sessions().migrations();
     }
 
-    /**
-     * Returns whether a client runs a command in the guest, is attached to it or copies a file.
-     *
-     * <p>Internal: not part of the supported API.
-     */
+    /** Returns whether a client runs a command in the guest, is attached to it or copies a file. */
     public boolean hasClients(String vm) {
         return services.sessions().hasOpen(vm) || services.copies().hasOpen(vm);
     }
 
-    /**
-     * See {@link GuestSessions#exitDelivered}.
-     *
-     * <p>Internal: not part of the supported API.
-     */
+    /** See {@link GuestSessions#exitDelivered}. */
     public CompletionStage<Void> exitDelivered(String vm) {
         return services.sessions().exitDelivered(vm);
     }
 
-    /** Internal: not part of the supported API. */
     public GuestPart openSession(String vm, String id, GuestOrder order, long waitMs) {
         GuestSessions sessions = services.sessions();
         return GuestPart.of(
@@ -98,26 +87,22 @@ public final class GuestWork implements AutoCloseable {
                         : sessions.exec(vm, id, order::toCommand, waitMs));
     }
 
-    /** Internal: not part of the supported API. */
     public CompletionStage<GuestPart> sendInput(String vm, String id, GuestInput input) {
         GuestSessions sessions = services.sessions();
         ExecInput exec = new ExecInput(input.bytes(), input.end(), input.signal(), input.columns(), input.rows());
         return (input.leave() ? sessions.leave(vm, id) : sessions.put(vm, id, exec)).thenApply(GuestPart::of);
     }
 
-    /** Internal: not part of the supported API. */
     public CompletionStage<GuestPart> fetchOutput(String vm, String id) {
         return services.sessions().fetch(vm, id).thenApply(GuestPart::of);
     }
 
-    /** Internal: not part of the supported API. */
     public CompletionStage<CopyPart> beginCopy(String vm, String id, CopyOrder order, long waitMs) {
         GuestCopies.Request request = new GuestCopies.Request(
                 order.toGuest(), order.path(), order.source(), order.sizeBytes(), order.mode(), order.modifiedMs());
         return orFailed(services.copies().begin(vm, id, request, waitMs).thenApply(CopyPart::at));
     }
 
-    /** Internal: not part of the supported API. */
     public CompletionStage<CopyPart> continueCopy(String vm, String id, CopyStep step) {
         GuestCopies copies = services.copies();
         CompletionStage<CopyPart> part =

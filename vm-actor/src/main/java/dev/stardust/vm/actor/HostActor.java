@@ -163,26 +163,16 @@ public abstract class HostActor extends AbstractBehavior<HostActor.Command> {
     public record DeviceFaulted(DeviceFault fault) implements Command {}
 
     /**
-     * Internal: not part of the supported API.
-     *
      * @param suspendsOrResumes whether a pause, a sleep or a wake is running or waiting
      * @param onlyOperation whether nothing but the VM's operations has changed
      */
     public record VmChanged(VmView view, VmRecord record, boolean suspendsOrResumes, boolean onlyOperation)
             implements Command {}
 
-    /**
-     * A VM's restart policy requests a start.
-     *
-     * <p>Internal: not part of the supported API.
-     */
+    /** A VM's restart policy requests a start. */
     public record AutoRestart(String vm) implements Command {}
 
-    /**
-     * A request of this node's background work for a VM's queue.
-     *
-     * <p>Internal: not part of the supported API.
-     */
+    /** A request of this node's background work for a VM's queue. */
     public interface BackgroundRequest extends Command {
         String vm();
 
@@ -195,11 +185,7 @@ public abstract class HostActor extends AbstractBehavior<HostActor.Command> {
         }
     }
 
-    /**
-     * Queues the snapshot for a cached boot, which is taken only if the VM still runs on {@code machine}.
-     *
-     * <p>Internal: not part of the supported API.
-     */
+    /** Queues the snapshot for a cached boot, which is taken only if the VM still runs on {@code machine}. */
     public record SaveBoot(
             String vm,
             Consumer<VmReply> missing,
@@ -208,7 +194,6 @@ public abstract class HostActor extends AbstractBehavior<HostActor.Command> {
             Consumer<BaseSaver.Saved> reply)
             implements BackgroundRequest {}
 
-    /** Internal: not part of the supported API. */
     protected HostActor(ActorContext<Command> context) {
         super(context);
     }

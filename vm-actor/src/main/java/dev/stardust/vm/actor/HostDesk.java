@@ -69,7 +69,7 @@ public final class HostDesk {
                         report.vms().stream().filter(v -> v.name().equals(vm)).findFirst());
     }
 
-    /** Fails within seconds unless a host responds about a VM. Internal: not part of the supported API. */
+    /** Fails within seconds unless a host responds about a VM. */
     public CompletionStage<Void> requireResponse(String host, String vm) {
         return find(host, vm, DESCRIBE_TIMEOUT).thenAccept(view -> {});
     }

@@ -51,7 +51,7 @@ public record Hypervisors(KvmSupport kvm, QemuSupport qemu) {
                 : Map.of(Hypervisor.KVM, levels);
     }
 
-    /** Returns the CPU features of each hypervisor, for the cluster state. Internal: not part of the supported API. */
+    /** Returns the CPU features of each hypervisor, for the cluster state. */
     public List<String> cpuFeatures() {
         return OfferedCpus.find(kvm, qemu).sets().stream().map(String::valueOf).toList();
     }

@@ -126,7 +126,7 @@ public final class Inventory {
     }
 
     /**
-     * Also reclaims the volumes that have moved here since the backup. Internal: not part of the supported API.
+     * Also reclaims the volumes that have moved here since the backup.
      *
      * @param volumeIds the id of each volume that this host stores, by name; empty for a volume without an id
      */

@@ -139,7 +139,7 @@ public final class LeftMemories implements AutoCloseable {
 
     /**
      * Like {@link #keep}, but completes as soon as the machine may be destroyed. The copy is ready at {@link
-     * #whenCached}. Internal: not part of the supported API.
+     * #whenCached}.
      *
      * @param destroyed must complete; the copy waits for it, so that it does not delay the end of the migration
      */
@@ -156,7 +156,7 @@ public final class LeftMemories implements AutoCloseable {
                         : copyInWorker(vm, machine).thenAccept(kept -> {})));
     }
 
-    /** Completes when no memory of the VM's group is being copied. Never fails. Internal: not part of the supported API. */
+    /** Completes when no memory of the VM's group is being copied. Never fails. */
     public CompletionStage<?> whenCached(ResolvedSpec vm) {
         String suffix = "." + group(vm) + PARTIAL;
         return CompletableFuture.allOf(copying.entrySet().stream()
@@ -406,7 +406,7 @@ public final class LeftMemories implements AutoCloseable {
         }
     }
 
-    /** Deletes all cached memories, which frees their page cache. Internal: not part of the supported API. */
+    /** Deletes all cached memories, which frees their page cache. */
     public synchronized void clear() throws IOException {
         for (Path file : newestFirst()) {
             Files.delete(file);

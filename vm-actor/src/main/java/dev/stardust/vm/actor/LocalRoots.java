@@ -35,7 +35,7 @@ public final class LocalRoots {
         }
     }
 
-    /** Lists the extent maps of all VM disks and volumes. Internal: not part of the supported API. */
+    /** Lists the extent maps of all VM disks and volumes. */
     public static List<Path> maps(Path data) throws IOException {
         List<Path> maps = new ArrayList<>();
         for (Path owners : List.of(DataLayout.vms(data), DataLayout.volumes(data))) {

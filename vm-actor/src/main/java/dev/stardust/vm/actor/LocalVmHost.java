@@ -84,8 +84,6 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
     }
 
     /**
-     * Internal: not part of the supported API.
-     *
      * @param lazy null if saved memory is always fetched completely
      * @param features creates the hooks; it must not use the services, which are still being set up
      */
@@ -194,7 +192,6 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
                 drivers().admission().await(0).thenCompose(admitted -> ahead.run(() -> hooks.expect(record, postCopy)));
     }
 
-    /** Internal: not part of the supported API. */
     public CompletionStage<RemoteMachine> start(VmRecord record, StartSource source) {
         return hooks.start(
                 new VmHook.Start(record, source, null),
@@ -313,7 +310,6 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
         return blocking.run(() -> new VmAdoption(services).recoverOperations(assigned));
     }
 
-    /** Internal: not part of the supported API. */
     public Drivers drivers() {
         return services.drivers;
     }
@@ -324,37 +320,30 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
         services.close();
     }
 
-    /** Internal: not part of the supported API. */
     public HostServices services() {
         return services;
     }
 
-    /** Internal: not part of the supported API. */
     public VmHooks hooks() {
         return hooks;
     }
 
-    /** Internal: not part of the supported API. */
     public PlacedVm placed(VmRecord record, Function<RemoteMachine, CompletionStage<?>> fillMemory) {
         return services.placed(record, fillMemory);
     }
 
-    /** Internal: not part of the supported API. */
     public Optional<RemoteMachine> machine(String vm) {
         return services.workers.machine(vm);
     }
 
-    /** Internal: not part of the supported API. */
     public VmRecords recordFiles() {
         return records;
     }
 
-    /** Internal: not part of the supported API. */
     public BlockingTasks blocking() {
         return blocking;
     }
 
-    /** Internal: not part of the supported API. */
     public Path folder(String vm) {
         return services.directory(vm);
     }

@@ -11,7 +11,6 @@ import dev.stardust.cluster.protocol.ClusterMessage;
  * @param error the reason for a failure; empty on success
  */
 public record LogPart(byte[] data, long next, boolean more, String error) implements ClusterMessage {
-    /** Internal: not part of the supported API. */
     public static LogPart failed(String error) {
         return new LogPart(new byte[0], 0, false, error);
     }

@@ -13,11 +13,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import org.apache.pekko.actor.typed.ActorRef;
 
-/**
- * Sends a host the requests whose time grows with the size of a VM or a volume.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Sends a host the requests whose time grows with the size of a VM or a volume. */
 public record LongRequests(HostDesk desk, Picture picture, String host, Subject subject) {
     private static final Duration QUERY_TIMEOUT = Duration.ofSeconds(5);
 

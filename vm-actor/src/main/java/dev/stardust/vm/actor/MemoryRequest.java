@@ -7,7 +7,7 @@ import java.util.List;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
- * A request about a VM's persistent memory to the VM's host. Internal: not part of the supported API.
+ * A request about a VM's persistent memory to the VM's host.
  *
  * @param arguments the arguments of {@code stardust-memory} for {@link Verb#GUEST_COMMAND}; otherwise empty
  */

@@ -28,7 +28,7 @@ public final class MigrationTag {
         return tag.startsWith(OUTGOING);
     }
 
-    /** Whether a VM has a machine that is a migration's source. Internal: not part of the supported API. */
+    /** Whether a VM has a machine that is a migration's source. */
     public static boolean isOutgoing(Workers workers, String vm) {
         return workers.machine(vm).filter(machine -> isOutgoing(machine.tag())).isPresent();
     }

@@ -24,12 +24,12 @@ public record MovingVolumes(String self, Catalog catalog, LocalVmHost host) {
         return host.hooks().incoming(move(vm), offer);
     }
 
-    /** Prepares for the pause of the last round. Internal: not part of the supported API. */
+    /** Prepares for the pause of the last round. */
     public CompletionStage<?> handsOver(String vm, String target) {
         return host.hooks().handOver(vm, target);
     }
 
-    /** Prepares an incoming VM to resume, once its migration is committed. Internal: not part of the supported API. */
+    /** Prepares an incoming VM to resume, once its migration is committed. */
     public CompletionStage<?> arrived(VmRecord vm) {
         return host.hooks().arrived(move(vm));
     }

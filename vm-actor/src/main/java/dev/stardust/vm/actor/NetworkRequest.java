@@ -7,7 +7,6 @@ import org.apache.pekko.actor.typed.ActorRef;
 
 /**
  * A request about the cluster network, for a host with {@link dev.stardust.vm.catalog.HostEntry#NETWORK_LEVEL}.
- * Internal: not part of the supported API.
  *
  * @param vm the VM's name; empty for {@link Verb#PROBE}
  * @param timeoutS the limit of {@link Verb#DRAIN}

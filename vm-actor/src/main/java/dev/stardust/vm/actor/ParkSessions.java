@@ -2,7 +2,7 @@ package dev.stardust.vm.actor;
 
 /**
  * Parks the exec and attach sessions of an outgoing VM in its guest, before the migration pauses the guest. It never
- * leaves the node. Internal: not part of the supported API.
+ * leaves the node.
  *
  * @param supported whether all nodes can continue a parked session
  * @param done runs when the guest may be paused, also if some sessions could not be parked; it must not block

@@ -4,7 +4,7 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import java.util.List;
 import java.util.function.Consumer;
 
-/** The requests of a node's memory pressure monitor. They never leave the node. Internal: not part of the supported API. */
+/** The requests of a node's memory pressure monitor. They never leave the node. */
 public sealed interface PressureRequest extends HostActor.Command {
     /** The trigger of a {@link GcRequest} under memory pressure. */
     String GC_TRIGGER = "pressure";

@@ -17,11 +17,7 @@ import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
-/**
- * Reports whether this host's work on a VM or a volume advances, and cancels the storing of its data.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Reports whether this host's work on a VM or a volume advances, and cancels the storing of its data. */
 public record ProgressMeter(HostServices host) {
     /** The actor's name. */
     public static final String NAME = "progress";

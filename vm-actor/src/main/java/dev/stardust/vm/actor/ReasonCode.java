@@ -6,7 +6,7 @@ import java.util.stream.Stream;
 
 /**
  * Why a VM is in its state. Decisions use this code, and users see the reason's text. The names are stored and sent to
- * other nodes. Internal: not part of the supported API.
+ * other nodes.
  */
 public enum ReasonCode {
     /** The host has suspended a busy VM until it has memory again. A request for the guest resumes it. */

@@ -10,8 +10,6 @@ import org.apache.pekko.actor.typed.ActorRef;
  * Asks a host to give a VM this spec without a restart. A stopped VM only records it. Repeating the request is safe,
  * and continues an interrupted change.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param timeoutS how long the guest may take for each step
  * @param dryRun whether to only report {@link Result#needsRestart}
  */

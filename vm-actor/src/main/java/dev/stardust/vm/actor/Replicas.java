@@ -27,7 +27,7 @@ public final class Replicas implements AutoCloseable {
     private final HostMirrors mirrors;
 
     /**
-     * What mirrors need from the node. Internal: not part of the supported API.
+     * What mirrors need from the node.
      *
      * @param events supplies the event log once the mirrors have started
      */
@@ -42,7 +42,7 @@ public final class Replicas implements AutoCloseable {
         this(self, catalog, chunks, host, saver, temporary, new Mirroring(new PeerPort(null), null, null));
     }
 
-    /** Creates a service that uses mirrors after {@link HostMirrors#start}. Internal: not part of the supported API. */
+    /** Creates a service that uses mirrors after {@link HostMirrors#start}. */
     public Replicas(
             String self,
             Catalog catalog,
@@ -86,12 +86,10 @@ public final class Replicas implements AutoCloseable {
                 .thenApply(BaseSaver.Saved::spec);
     }
 
-    /** Internal: not part of the supported API. */
     public DiskReplicator disks() {
         return disks;
     }
 
-    /** Internal: not part of the supported API. */
     public HostMirrors mirrors() {
         return mirrors;
     }

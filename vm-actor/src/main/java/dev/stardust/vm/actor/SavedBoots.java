@@ -140,7 +140,7 @@ public final class SavedBoots {
         mergesPages = requests::mergesPages;
     }
 
-    /** Returns whether a VM that is about to boot gets a kernel boot. Internal: not part of the supported API. */
+    /** Returns whether a VM that is about to boot gets a kernel boot. */
     public boolean sharesKernel(ResolvedSpec vm) {
         // A host that is down counts too, because the VM may later migrate to it.
         return used
@@ -149,8 +149,7 @@ public final class SavedBoots {
     }
 
     /**
-     * Returns the record to start the VM with, which resumes from a cached boot if one matches. Internal: not part of the
-     * supported API.
+     * Returns the record to start the VM with, which resumes from a cached boot if one matches.
      *
      * @param fresh whether the VM's disks are still as its spec names them
      */
@@ -225,20 +224,20 @@ public final class SavedBoots {
         skipping.add(vm);
     }
 
-    /** Returns whether the guest must wait before it reads a disk, so as to be saved. Internal: not part of the supported API. */
+    /** Returns whether the guest must wait before it reads a disk, so as to be saved. */
     public boolean savesKernel(String vm) {
         Start start = starts.get(vm);
         return start != null && planner.saves(vm, start.keys.kernel());
     }
 
-    /** Notes a VM that has arrived, or has kept running while its node was down. Internal: not part of the supported API. */
+    /** Notes a VM that has arrived, or has kept running while its node was down. */
     public void adopt(ResolvedSpec vm) {
         if (vm.isBooted() && !StartSource.of(vm).mountsDisks()) {
             planner.runsFrom(vm.name(), vm.memory());
         }
     }
 
-    /** Forgets a VM that no longer runs on this host. Internal: not part of the supported API. */
+    /** Forgets a VM that no longer runs on this host. */
     public void gone(String vm) {
         Start start = starts.remove(vm);
         planner.forget(vm, start == null ? Keys.NONE : start.keys);

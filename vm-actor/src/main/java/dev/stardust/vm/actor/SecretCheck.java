@@ -7,7 +7,7 @@ import java.util.Map;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
- * Asks a host whether it can read the secrets of a VM, which need not exist yet. Internal: not part of the supported API.
+ * Asks a host whether it can read the secrets of a VM, which need not exist yet.
  *
  * @param files the path of each secret, by name
  */

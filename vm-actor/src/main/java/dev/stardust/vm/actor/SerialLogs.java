@@ -50,7 +50,7 @@ public final class SerialLogs {
         return CompletableFuture.supplyAsync(() -> part(file(vm), offset), blocking);
     }
 
-    /** Like {@link #read}, with the time before each line. Internal: not part of the supported API. */
+    /** Like {@link #read}, with the time before each line. */
     public CompletionStage<LogPart> readTimed(String vm, long offset) {
         return CompletableFuture.supplyAsync(() -> timed(file(vm), offset), blocking);
     }
@@ -79,11 +79,7 @@ public final class SerialLogs {
         return new LogPart(out.toByteArray(), from + at, raw.more() || at < raw.data().length, "");
     }
 
-    /**
-     * An empty part whose {@link LogPart#next} is the offset of the first output since that time.
-     *
-     * <p>Internal: not part of the supported API.
-     */
+    /** An empty part whose {@link LogPart#next} is the offset of the first output since that time. */
     public CompletionStage<LogPart> seek(String vm, long sinceMs) {
         return CompletableFuture.supplyAsync(
                 () -> {

@@ -3,7 +3,7 @@ package dev.stardust.vm.actor;
 import java.util.Map;
 import java.util.function.Consumer;
 
-/** A request of a host's own services to suspend its VMs. It never leaves the node. Internal: not part of the supported API. */
+/** A request of a host's own services to suspend its VMs. It never leaves the node. */
 public sealed interface SleepRequest extends HostActor.Command {
     /** Why a VM is suspended. It becomes the reason of the VM's state. */
     record Reason(String text, ReasonCode code) {

@@ -1,7 +1,7 @@
 package dev.stardust.vm.actor;
 
 /**
- * Who or what stopped a VM. Internal: not part of the supported API.
+ * Who or what stopped a VM.
  *
  * @param kind decides whether the VM's restart policy starts it again
  * @param text what {@code ps}, {@code explain} and {@code events} show
@@ -21,22 +21,18 @@ public record StopCause(Kind kind, String text) {
     /** The cause for a scheduled job that has not run yet. */
     public static final StopCause SCHEDULED = new StopCause(Kind.UNWANTED, "it waits for its schedule");
 
-    /** Internal: not part of the supported API. */
     public static final StopCause DEPLOYMENT_RESTORE =
             new StopCause(Kind.UNWANTED, "the restore of its deployment stopped it");
 
-    /** Internal: not part of the supported API. */
     public static final StopCause AS_IN_SNAPSHOT =
             new StopCause(Kind.UNWANTED, "it was not running when its deployment's snapshot was taken");
 
-    /** Internal: not part of the supported API. */
     public static final StopCause IDLE_CLONE = new StopCause(Kind.REQUEST, "its deployment is idle");
 
-    /** Internal: not part of the supported API. */
     public static final StopCause JOB_OF_CLONE =
             new StopCause(Kind.UNWANTED, "scheduled jobs do not run in a clone or a confined copy");
 
-    /** A sleep that must not cut connections. Internal: not part of the supported API. */
+    /** A sleep that must not cut connections. */
     public static final StopCause ASLEEP_BEFORE_SNAPSHOT =
             new StopCause(Kind.REQUEST, "it slept before the snapshot of its deployment");
 

@@ -31,7 +31,6 @@ public final class VmDisks {
         disks = new HostDisks(data, store, chunks, shared, arrivals, firstReads.lists());
     }
 
-    /** Internal: not part of the supported API. */
     public VmDisks(HostDisks disks) {
         this.disks = disks;
     }

@@ -2,7 +2,7 @@ package dev.stardust.vm.actor;
 
 /** An event in the lifecycle of a VM on one host. Each transition of {@code VmLifecycle} is caused by one. */
 public sealed interface VmEvent {
-    /** Returns the code of the event's reason. Internal: not part of the supported API. */
+    /** Returns the code of the event's reason. */
     default ReasonCode reasonCode() {
         return ReasonCode.OTHER;
     }

@@ -24,8 +24,6 @@ import java.util.function.Function;
  *
  * <p>A method that takes {@code next} wraps the remaining hooks and the operation itself: it calls {@code next} once, and
  * undoes its own work if that fails. Methods may block unless they return a stage.
- *
- * <p>Internal: not part of the supported API.
  */
 public interface VmHook {
     /** The key of the persistent memory's save file among the {@link #storedFiles}. */

@@ -21,8 +21,6 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Runs a list of hooks as one, in the order that {@link VmHook} states. Outside recovery, the first failure ends a step.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class VmHooks implements VmHook {
     private static final Logger LOG = LoggerFactory.getLogger(VmHooks.class);

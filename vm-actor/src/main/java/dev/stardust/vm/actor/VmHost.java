@@ -54,7 +54,7 @@ public interface VmHost {
      */
     CompletionStage<RemoteMachine> incoming(VmRecord record, String tag);
 
-    /** Starts the slow steps of {@link #incoming} that need no disks, in the background. Internal: not part of the supported API. */
+    /** Starts the slow steps of {@link #incoming} that need no disks, in the background. */
     default void expect(VmRecord record, boolean postCopy) {}
 
     /**
@@ -106,7 +106,7 @@ public interface VmHost {
     /** Returns the bytes of memory that the VM's network helper processes use, not counting its worker. */
     CompletionStage<Long> networkMemory(String vm);
 
-    /** Returns the size of the writable layers of the VM's disks and volumes. Internal: not part of the supported API. */
+    /** Returns the size of the writable layers of the VM's disks and volumes. */
     default CompletionStage<Long> layerBytes(String vm) {
         return CompletableFuture.completedStage(0L);
     }
@@ -132,14 +132,14 @@ public interface VmHost {
         return CompletableFuture.completedStage(Optional.empty());
     }
 
-    /** Returns the CPU features that a VM's guest has seen, or null if unknown. Internal: not part of the supported API. */
+    /** Returns the CPU features that a VM's guest has seen, or null if unknown. */
     default String cpuFeatures(ResolvedSpec spec) {
         return spec.cpus().features();
     }
 
-    /** Makes the VM's next start boot its kernel. Internal: not part of the supported API. */
+    /** Makes the VM's next start boot its kernel. */
     default void skipCachedBoot(String vm) {}
 
-    /** Ends a start's wait for the boot of an equal VM. Internal: not part of the supported API. */
+    /** Ends a start's wait for the boot of an equal VM. */
     default void stopAwaitingBoot(String vm) {}
 }

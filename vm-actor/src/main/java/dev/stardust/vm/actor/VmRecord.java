@@ -51,7 +51,7 @@ public record VmRecord(
         }
     }
 
-    /** The state, PAUSED or SLEEPING, that a VM returns to after a migration. Internal: not part of the supported API. */
+    /** The state, PAUSED or SLEEPING, that a VM returns to after a migration. */
     public record Suspended(VmState state, String reason, ReasonCode reasonCode) {}
 
     public VmRecord {
@@ -91,11 +91,7 @@ public record VmRecord(
         return new VmRecord(name, spec, epoch, state, reason, "", null, null);
     }
 
-    /**
-     * Creates the record of a new VM that is not started.
-     *
-     * <p>Internal: not part of the supported API.
-     */
+    /** Creates the record of a new VM that is not started. */
     public static VmRecord stopped(ResolvedSpec spec, long epoch, StopCause cause) {
         return of(spec.name(), spec, epoch, VmState.STOPPED, "")
                 .withStopCause(cause)
@@ -112,16 +108,11 @@ public record VmRecord(
         return in(newState, newReason, ReasonCode.OTHER);
     }
 
-    /**
-     * Returns a copy with another state and the same reason.
-     *
-     * <p>Internal: not part of the supported API.
-     */
+    /** Returns a copy with another state and the same reason. */
     public VmRecord in(VmState newState) {
         return in(newState, reason, reasonCode);
     }
 
-    /** Internal: not part of the supported API. */
     public VmRecord in(VmState newState, String newReason, ReasonCode newCode) {
         return new VmRecord(
                 name,
@@ -138,7 +129,6 @@ public record VmRecord(
                 newCode);
     }
 
-    /** Internal: not part of the supported API. */
     public VmRecord withSpec(ResolvedSpec newSpec) {
         return new VmRecord(
                 name,
@@ -172,11 +162,7 @@ public record VmRecord(
                 reasonCode);
     }
 
-    /**
-     * Returns a copy with another {@code stoppedIn} and restart count.
-     *
-     * <p>Internal: not part of the supported API.
-     */
+    /** Returns a copy with another {@code stoppedIn} and restart count. */
     public VmRecord withRestartState(String newStoppedIn, int newRestarts) {
         return new VmRecord(
                 name,
@@ -193,11 +179,7 @@ public record VmRecord(
                 reasonCode);
     }
 
-    /**
-     * Returns a copy with another stop cause, or with none if {@code cause} is null.
-     *
-     * <p>Internal: not part of the supported API.
-     */
+    /** Returns a copy with another stop cause, or with none if {@code cause} is null. */
     public VmRecord withStopCause(StopCause cause) {
         return new VmRecord(
                 name,
@@ -219,22 +201,14 @@ public record VmRecord(
         return stopCause != null && stopCause.kind() == kind;
     }
 
-    /**
-     * Returns whether the VM was stopped only so that it can leave its host, or for the shutdown of its host.
-     *
-     * <p>Internal: not part of the supported API.
-     */
+    /** Returns whether the VM was stopped only so that it can leave its host, or for the shutdown of its host. */
     public boolean wasStoppedToLeave() {
         return wasStoppedFor(StopCause.Kind.DRAIN)
                 || wasStoppedFor(StopCause.Kind.MOVE)
                 || wasStoppedFor(StopCause.Kind.SHUTDOWN);
     }
 
-    /**
-     * Returns the record that a stopped VM has on the target of its move. A stop lasts until this host reboots.
-     *
-     * <p>Internal: not part of the supported API.
-     */
+    /** Returns the record that a stopped VM has on the target of its move. A stop lasts until this host reboots. */
     public VmRecord movedHere() {
         return new VmRecord(
                 name,

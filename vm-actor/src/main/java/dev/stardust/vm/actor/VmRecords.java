@@ -17,11 +17,7 @@ import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Stores the records of a host's VMs on disk, in one directory per VM that worker processes cannot reach.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Stores the records of a host's VMs on disk, in one directory per VM that worker processes cannot reach. */
 public final class VmRecords {
     private static final Logger LOG = LoggerFactory.getLogger(VmRecords.class);
 

@@ -22,11 +22,7 @@ public record VmReply(String vm, ErrorCode code, String message, List<ResolvedSp
         this(vm, code, message, null, null);
     }
 
-    /**
-     * Returns this failure with the disks of {@code actual}, as the VM's entry names them.
-     *
-     * <p>Internal: not part of the supported API.
-     */
+    /** Returns this failure with the disks of {@code actual}, as the VM's entry names them. */
     public VmReply withDisksOf(ResolvedSpec actual) {
         return new VmReply(vm, code, message, actual.asWanted().disks(), startFailure);
     }
@@ -42,8 +38,6 @@ public record VmReply(String vm, ErrorCode code, String message, List<ResolvedSp
     /**
      * Returns the reply to a start that failed. An older leader concludes from any {@code code} but INTERNAL that an
      * existing VM still has its previous spec.
-     *
-     * <p>Internal: not part of the supported API.
      */
     public static VmReply notStarted(String vm, VmEvent.StartFailed start, boolean isNew) {
         ErrorCode kind = start.conflict() ? ErrorCode.CONFLICT : ErrorCode.INTERNAL;
@@ -52,7 +46,7 @@ public record VmReply(String vm, ErrorCode code, String message, List<ResolvedSp
 
     /**
      * Returns whether the host has the requested spec, although the start failed. An older host reports that only as
-     * INTERNAL. Internal: not part of the supported API.
+     * INTERNAL.
      */
     public boolean startWasTried() {
         return startFailure != null || code == ErrorCode.INTERNAL;

@@ -25,11 +25,7 @@ public enum VmState {
     /** The guest's memory is on disk, and the VM has no machine. It continues when it is needed. */
     SLEEPING;
 
-    /**
-     * Returns whether the VM is paused or sleeping.
-     *
-     * <p>Internal: not part of the supported API.
-     */
+    /** Returns whether the VM is paused or sleeping. */
     public boolean isSuspended() {
         return this == PAUSED || this == SLEEPING;
     }
@@ -44,11 +40,7 @@ public enum VmState {
         return name().toLowerCase(java.util.Locale.ROOT);
     }
 
-    /**
-     * Returns whether the VM is running or migrating.
-     *
-     * <p>Internal: not part of the supported API.
-     */
+    /** Returns whether the VM is running or migrating. */
     public boolean isActive() {
         return this == RUNNING || this == OUTGOING || this == INCOMING;
     }

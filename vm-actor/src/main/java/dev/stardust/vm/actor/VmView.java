@@ -127,11 +127,7 @@ public record VmView(
         this(name, state, reason, epoch, sinceMs, worker, workerPid, hypervisor, guest, exitCode, false, 0);
     }
 
-    /**
-     * Returns the view of a VM whose actor has not reported yet.
-     *
-     * <p>Internal: not part of the supported API.
-     */
+    /** Returns the view of a VM whose actor has not reported yet. */
     public static VmView of(VmRecord record) {
         return new VmView(
                 record.name(),
@@ -156,25 +152,21 @@ public record VmView(
         return Arrays.stream(states).anyMatch(one -> one.label().equals(state));
     }
 
-    /** Returns whether the VM stays paused until a user resumes it. Internal: not part of the supported API. */
+    /** Returns whether the VM stays paused until a user resumes it. */
     public boolean pausedByUser() {
         return in(VmState.PAUSED) && reasonCode != ReasonCode.WAITING_FOR_MEMORY;
     }
 
-    /**
-     * Returns the name of the hypervisor without its accelerator; empty if no worker holds the VM. Internal: not
-     * part of the supported API.
-     */
+    /** Returns the name of the hypervisor without its accelerator; empty if no worker holds the VM. */
     public String hypervisorName() {
         return hypervisor.split("/", 2)[0];
     }
 
-    /** Internal: not part of the supported API. */
     public VmView with(GuestView known) {
         return copy(known, cpuFeatures);
     }
 
-    /** Returns a copy with the guest's CPU features. Internal: not part of the supported API. */
+    /** Returns a copy with the guest's CPU features. */
     public VmView withCpuFeatures(String features) {
         return copy(guest, features);
     }

@@ -22,9 +22,9 @@ public record VolumeOrder(Verb verb, String volume, int sizeMib, String content,
         REPLACE,
         /** Enlarges the volume to the given size. */
         GROW,
-        /** Deletes the copies on other hosts. Internal: not part of the supported API. */
+        /** Deletes the copies on other hosts. */
         MAKE_LOCAL,
-        /** Like {@link #GROW}, but copies no data, and a VM may write to the volume. Internal: not part of the supported API. */
+        /** Like {@link #GROW}, but copies no data, and a VM may write to the volume. */
         EXTEND
     }
 

@@ -31,7 +31,7 @@ public final class AgentException extends IOException {
         return new AgentException(what + ": " + getMessage(), errno);
     }
 
-    /** Returns a copy with another message. Internal: not part of the supported API. */
+    /** Returns a copy with another message. */
     public AgentException withMessage(String message) {
         return new AgentException(message, errno);
     }

@@ -6,8 +6,6 @@ import java.util.concurrent.CompletionStage;
 /**
  * Parks commands in the guest agent, where they outlast the connection, and resumes them on a later one. Parking takes
  * two steps: {@link #suspend}, and then {@link #park}. See "Parked streams" in docs/internals/formats-agent.md.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class CommandParking {
     /** The longest key that the agent accepts. */

@@ -11,8 +11,6 @@ import org.slf4j.LoggerFactory;
 /**
  * Serves the disk sharing requests of a guest's {@code stardust-memory} command. The agent answers a pending call with
  * a request, and the next call carries the response. A guest thus has at most one request in flight.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class DiskRelay {
     private static final Logger LOG = LoggerFactory.getLogger(DiskRelay.class);

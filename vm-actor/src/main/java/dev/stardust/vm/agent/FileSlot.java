@@ -6,7 +6,7 @@ import java.io.InputStream;
 import java.util.concurrent.CompletionStage;
 
 /**
- * One file or directory that a guest keeps in memory and mounts at a path. Internal: not part of the supported API.
+ * One file or directory that a guest keeps in memory and mounts at a path.
  *
  * @param slot its number in the guest, from 0 to 63
  */

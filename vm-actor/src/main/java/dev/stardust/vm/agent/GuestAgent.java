@@ -91,18 +91,18 @@ public final class GuestAgent implements AutoCloseable {
                 reason.isEmpty() ? text : text + ": " + reason, errno < 0 || errno > Short.MAX_VALUE ? 0 : (int) errno);
     }
 
-    /** Whether the guest has not mounted its root, and waits for {@link #boot}. Internal: not part of the supported API. */
+    /** Whether the guest has not mounted its root, and waits for {@link #boot}. */
     public boolean awaitsBoot() {
         return waits != 0;
     }
 
-    /** Whether the guest waits, and has not read any disk. Internal: not part of the supported API. */
+    /** Whether the guest waits, and has not read any disk. */
     public boolean isBeforeDisks() {
         return waits == WAITS_BEFORE_DISKS;
     }
 
     /**
-     * Lets a waiting guest mount its root. Further requests need a new connection. Internal: not part of the supported API.
+     * Lets a waiting guest mount its root. Further requests need a new connection.
      *
      * @param options the agent's options, as on a kernel command line
      */
@@ -147,7 +147,7 @@ public final class GuestAgent implements AutoCloseable {
         return done(MOUNT_VOLUME, mountFields(AgentFields.NAME, serial, path, readOnly));
     }
 
-    /** Like the method above, and fills an empty volume if the mount asks for that. Internal: not part of the supported API. */
+    /** Like the method above, and fills an empty volume if the mount asks for that. */
     public CompletionStage<Void> mountVolume(VolumeMount volume) {
         return volume.populate() == null
                 ? mountVolume(volume.serial(), volume.path(), volume.readOnly())
@@ -177,7 +177,7 @@ public final class GuestAgent implements AutoCloseable {
     }
 
     /**
-     * Mounts a shared volume. Internal: not part of the supported API.
+     * Mounts a shared volume.
      *
      * @param address the address of its file server
      * @param client a name that no other client of that server has

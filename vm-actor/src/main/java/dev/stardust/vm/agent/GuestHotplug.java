@@ -11,8 +11,6 @@ import java.util.concurrent.TimeoutException;
 /**
  * Asks the guest agent to start or stop using vCPUs, memory and devices. Every request can be repeated. A request fails
  * with an {@link AgentException} whose message is meant for the user.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class GuestHotplug {
     private static final int SET_ONLINE_CPUS = 20;

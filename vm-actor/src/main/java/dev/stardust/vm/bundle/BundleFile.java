@@ -93,7 +93,7 @@ public final class BundleFile implements AutoCloseable {
         return open(where, HttpAccess.ofProcess());
     }
 
-    /** Opens a bundle with the given proxies and certificate authorities. Internal: not part of the supported API. */
+    /** Opens a bundle with the given proxies and certificate authorities. */
     public static BundleFile open(String where, HttpAccess access) throws IOException {
         return isOnWeb(where) ? new BundleFile(new WebBytes(where, access)) : open(Path.of(where));
     }

@@ -52,7 +52,7 @@ public final class ChunkBatch {
         return out.toByteArray();
     }
 
-    /** Fetches chunks and verifies each against its id. Internal: not part of the supported API. */
+    /** Fetches chunks and verifies each against its id. */
     public static List<byte[]> ask(Node node, Collection<ChunkId> ids) throws IOException {
         ByteBuffer question = ByteBuffer.allocate(ids.size() * ChunkId.BYTES);
         ids.forEach(id -> question.put(id.toBytes()));

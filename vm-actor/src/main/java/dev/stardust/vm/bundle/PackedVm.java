@@ -94,7 +94,7 @@ public record PackedVm(
             List<PortForward> ports,
             List<String> folders,
             @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> hostMode) {
-        /** Stands for the host path that the user must name. Internal: not part of the supported API. */
+        /** Stands for the host path that the user must name. */
         public static final String HOST_PATH = "/HOST/DIRECTORY";
 
         /** More than all interfaces of a VM can publish. */
@@ -146,7 +146,7 @@ public record PackedVm(
                                     .toList());
         }
 
-        /** Returns the ports with their modes. Internal: not part of the supported API. */
+        /** Returns the ports with their modes. */
         public List<PublishedPort> published() {
             return ports.stream()
                     .map(port -> new PublishedPort(port, hostMode.contains(PublishedPort.key(port))))

@@ -81,7 +81,7 @@ public record Signer(String key, String name) {
     }
 
     /**
-     * Verifies the name file of a published image. Internal: not part of the supported API.
+     * Verifies the name file of a published image.
      *
      * @return its signer, or empty if it is unsigned or the signer is not in {@code trusted}
      * @throws IOException if the signature is invalid

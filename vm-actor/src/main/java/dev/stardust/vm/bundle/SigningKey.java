@@ -111,7 +111,7 @@ public final class SigningKey {
         return signer;
     }
 
-    /** Signs the name file of a published image. Internal: not part of the supported API. */
+    /** Signs the name file of a published image. */
     public NameFile sign(NameFile file) {
         String signature = Base64.getEncoder().encodeToString(sign(file.signedBytes()));
         return new NameFile(file.name(), file.manifest(), signer.key(), signature);

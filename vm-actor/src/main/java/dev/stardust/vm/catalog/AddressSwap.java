@@ -7,8 +7,7 @@ import java.util.TreeMap;
 
 /**
  * How the guests of one deployment see the cluster network, under the cluster state key {@code address-swaps/NAME}. A guest that resumes saved memory keeps the addresses that it knows,
- * although other VMs have them now. Routers translate at the VMs' ports, so everything else sees unique addresses. Internal: not
- * part of the supported API.
+ * although other VMs have them now. Routers translate at the VMs' ports, so everything else sees unique addresses.
  *
  * @param seen the address that the guests see, by real address. It is a permutation, so it hides no address
  */

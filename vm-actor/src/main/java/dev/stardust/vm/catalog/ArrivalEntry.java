@@ -29,12 +29,12 @@ public record ArrivalEntry(long epoch, String why, Boolean woken, Long rebalance
         this(epoch, why, null);
     }
 
-    /** Whether a user has woken a VM since its last migration began. Internal: not part of the supported API. */
+    /** Whether a user has woken a VM since its last migration began. */
     public static boolean wasWoken(Picture picture, String vm) {
         return picture.find(Kind.ARRIVALS, vm).map(ArrivalEntry::woken).isPresent();
     }
 
-    /** Returns the transaction that records a user's wake request for both hosts of a migration. Internal: not part of the supported API. */
+    /** Returns the transaction that records a user's wake request for both hosts of a migration. */
     public static Change<Void> recordWake(Picture picture, String vm) {
         return new Change<>(
                 List.of(picture.unchanged(Kind.ARRIVALS, vm)),

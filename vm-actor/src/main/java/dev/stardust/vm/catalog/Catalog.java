@@ -44,7 +44,7 @@ public final class Catalog {
         listeners.forEach(Runnable::run);
     }
 
-    /** Calls the listener after each change of the view. It must not block. Internal: not part of the supported API. */
+    /** Calls the listener after each change of the view. It must not block. */
     public void onChange(Runnable listener) {
         listeners.add(listener);
     }
@@ -61,7 +61,7 @@ public final class Catalog {
         return registry.current().thenApply(state -> picture);
     }
 
-    /** Like {@link #current}, but returns empty if no leader responds promptly. Internal: not part of the supported API. */
+    /** Like {@link #current}, but returns empty if no leader responds promptly. */
     public CompletionStage<Optional<Picture>> confirmed() {
         return registry.leader().isEmpty()
                 ? CompletableFuture.completedFuture(Optional.empty())

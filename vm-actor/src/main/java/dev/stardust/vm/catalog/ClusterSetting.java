@@ -105,7 +105,7 @@ public enum ClusterSetting {
         return picture.find(Kind.SETTINGS, label()).orElse(usual);
     }
 
-    /** Returns the feature level that all hosts need for a value, or 0. Internal: not part of the supported API. */
+    /** Returns the feature level that all hosts need for a value, or 0. */
     public int levelFor(String value) {
         return value.equals(usual)
                 ? 0
@@ -119,7 +119,7 @@ public enum ClusterSetting {
                 };
     }
 
-    /** Returns the length of the hosts' leases. Internal: not part of the supported API. */
+    /** Returns the length of the hosts' leases. */
     public static LeaseLength leaseLength(RegistryState state) {
         String key = Kind.SETTINGS.key(LEASE.label());
         String seconds =

@@ -14,8 +14,6 @@ import java.util.Set;
  * What the cluster accepts as a container. The host's kernel parses a container's file systems, so none may come from
  * a stranger or from a VM, which can write any block of its disks. A root disk therefore never changes its runtime, and
  * {@link MountableVolumes} tracks each volume.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class ContainerRules {
     private ContainerRules() {}

@@ -17,7 +17,7 @@ public final class CpuBaseline {
     /** The value that gives guests the features which the hosts have in common. */
     static final String CLUSTER = "cluster";
 
-    /** The command that selects {@link #CLUSTER}. Internal: not part of the supported API. */
+    /** The command that selects {@link #CLUSTER}. */
     public static final String SET_CLUSTER = "stardust cluster set cpu-baseline " + CLUSTER;
 
     private CpuBaseline() {}
@@ -58,7 +58,7 @@ public final class CpuBaseline {
 
     /**
      * Returns those of a host's features that a guest with {@code cpu: host} gets when it boots. They are no part of
-     * the VM's configuration, so a change of the hosts restarts no VM. Internal: not part of the supported API.
+     * the VM's configuration, so a change of the hosts restarts no VM.
      */
     public static CpuFeatureSet limit(CpuFeatureSet host, Picture picture) {
         return ClusterSetting.CPU_BASELINE.in(picture).equals(CLUSTER) ? common(host, offeredIn(picture)) : host;
@@ -79,7 +79,6 @@ public final class CpuBaseline {
 
     /**
      * Describes a difference between the hosts' CPUs that limits migrations, and that {@link #SET_CLUSTER} would hide.
-     * Internal: not part of the supported API.
      */
     public static Optional<String> difference(Picture picture) {
         if (!ClusterSetting.CPU_BASELINE.in(picture).equals(CpuTemplate.HOST.label())) {

@@ -9,8 +9,6 @@ import java.util.function.Function;
 /**
  * Decides whether a host can resume a guest, from the CPU features that the guest has seen and those that the host has
  * published. Guests and hosts of older versions have recorded none, so only the attempt shows whether they fit.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class CpuFit {
     private CpuFit() {}

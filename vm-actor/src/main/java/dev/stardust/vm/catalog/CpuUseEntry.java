@@ -9,8 +9,6 @@ import java.util.stream.Stream;
  * A host's smoothed CPU load, under the cluster state key {@code cpu-use/ID}. It expires with the host's lease. All
  * figures are in millicores, that is, thousandths of one CPU.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param other the load of everything that is not listed
  * @param vms the busiest VMs, including those that have just left
  */

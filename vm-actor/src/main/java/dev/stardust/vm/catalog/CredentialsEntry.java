@@ -2,7 +2,7 @@ package dev.stardust.vm.catalog;
 
 /**
  * The cluster's credentials after a rotation, under the key {@code credentials/current}. The entry only carries them to
- * the hosts, which keep them in files. Internal: not part of the supported API.
+ * the hosts, which keep them in files.
  *
  * @param serial grows with each rotation
  * @param token the root token

@@ -5,7 +5,7 @@ import dev.stardust.cluster.registry.Op;
 import java.util.Optional;
 
 /**
- * The value of {@code deployments/NAME}. Internal: not part of the supported API.
+ * The value of {@code deployments/NAME}.
  *
  * @param vms the number of VMs in the deployment's file
  * @param maxUnavailable the limit of its rolling update, or null

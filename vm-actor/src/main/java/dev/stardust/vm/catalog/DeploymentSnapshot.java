@@ -11,7 +11,7 @@ import java.util.TreeMap;
 
 /**
  * A snapshot of a whole deployment, under the cluster state key {@code deployment-snapshots/NAME@NUMBER}. Its file is in {@link
- * Kind#SNAPSHOT_FILES}, and each VM has an ordinary snapshot. Internal: not part of the supported API.
+ * Kind#SNAPSHOT_FILES}, and each VM has an ordinary snapshot.
  *
  * @param request the id of the request that took it
  * @param made the creation time, ISO 8601

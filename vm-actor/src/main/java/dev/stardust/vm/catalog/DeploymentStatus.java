@@ -7,7 +7,7 @@ import java.util.Objects;
 import java.util.Optional;
 
 /**
- * Compares the VMs of a deployment with the revision that the deployment wants. Internal: not part of the supported API.
+ * Compares the VMs of a deployment with the revision that the deployment wants.
  *
  * @param revision the wanted revision, or 0 if none is kept
  * @param rollout the deploy that is in progress or has halted, or null

@@ -16,7 +16,7 @@ import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** Pure functions that add devices to a VM's spec and remove them. Internal: not part of the supported API. */
+/** Pure functions that add devices to a VM's spec and remove them. */
 public final class DeviceEdits {
     private DeviceEdits() {}
 

@@ -11,7 +11,7 @@ import java.util.stream.Stream;
 
 /**
  * Names a VM's own disks in {@link Kind#MIRRORS} and {@link Kind#REPLICAS}: {@code @VM/ID/DISK/IMAGE}. A replica thus
- * never applies to another VM of the same name, or to a disk of another image. Internal: not part of the supported API.
+ * never applies to another VM of the same name, or to a disk of another image.
  */
 public final class DiskReplicas {
     /** No name of a volume starts with this. */

@@ -6,8 +6,7 @@ import java.util.Objects;
 import java.util.concurrent.CompletionStage;
 
 /**
- * The statistics of a guest's garbage collections, under the cluster state key {@code gc-stats/VM}. Internal: not part
- * of the supported API.
+ * The statistics of a guest's garbage collections, under the cluster state key {@code gc-stats/VM}.
  *
  * @param vmId distinguishes the VM from an earlier one of the same name
  * @param incomplete how many of the collections had a problem

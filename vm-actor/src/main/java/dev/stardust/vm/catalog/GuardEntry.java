@@ -7,7 +7,7 @@ package dev.stardust.vm.catalog;
  * @param due whether the leader has placed the VM and the host has not started it yet
  */
 public record GuardEntry(Placement place, boolean due) {
-    /** Whether a VM has been assigned to a host that has not started it yet. Internal: not part of the supported API. */
+    /** Whether a VM has been assigned to a host that has not started it yet. */
     public static boolean isDue(Picture picture, String vm) {
         return picture.find(Kind.GUARDS, vm)
                 .filter(guard ->

@@ -107,22 +107,22 @@ public record HostEntry(
     /** Adds the CPU features of hosts and guests, and machine states that are larger than a chunk. */
     public static final int HARDWARE_LEVEL = 18;
 
-    /** The level that adds pending moves. Internal: not part of the supported API. */
+    /** The level that adds pending moves. */
     public static final int MOVES_LEVEL = 19;
 
-    /** Adds mirrors of replicated volumes and disks. Internal: not part of the supported API. */
+    /** Adds mirrors of replicated volumes and disks. */
     public static final int MIRROR_LEVEL = 20;
 
-    /** Supports disks and volumes of up to 8 TiB, and reports how full they are. Internal: not part of the supported API. */
+    /** Supports disks and volumes of up to 8 TiB, and reports how full they are. */
     public static final int SIZES_LEVEL = 21;
 
-    /** Adds shared volumes, scheduled jobs, and revisions that keep their images. Internal: not part of the supported API. */
+    /** Adds shared volumes, scheduled jobs, and revisions that keep their images. */
     public static final int SERVICES_LEVEL = 22;
 
-    /** Adds cached kernel boots, and DAX windows that are larger than their layers. Internal: not part of the supported API. */
+    /** Adds cached kernel boots, and DAX windows that are larger than their layers. */
     public static final int BOOT_LEVEL = 23;
 
-    /** Adds snapshots and clones of whole deployments. Internal: not part of the supported API. */
+    /** Adds snapshots and clones of whole deployments. */
     public static final int CLONES_LEVEL = 24;
 
     /** Adds the settings and records with which the defaults of 0.5 prevent the loss and the leak of data. */
@@ -131,7 +131,7 @@ public record HostEntry(
     /** The most volumes and host directories of a VM below {@link #SERVICES_LEVEL}. */
     private static final int FORMER_MOUNTS = 8;
 
-    /** The largest volume below {@link #SIZES_LEVEL}. Internal: not part of the supported API. */
+    /** The largest volume below {@link #SIZES_LEVEL}. */
     public static final int FORMER_VOLUME_MIB = 256 << 10;
 
     /** The feature level of this version. */
@@ -317,7 +317,7 @@ public record HostEntry(
         return copy(other, vmmProblem);
     }
 
-    /** Returns a copy with another {@link #vmmProblem}. Internal: not part of the supported API. */
+    /** Returns a copy with another {@link #vmmProblem}. */
     public HostEntry withVmmProblem(String problem) {
         return copy(name, problem);
     }
@@ -360,7 +360,7 @@ public record HostEntry(
         return hypervisors.contains(Hypervisor.KVM) && (vmmRunsLinux || !linux) ? Hypervisor.KVM : Hypervisor.QEMU;
     }
 
-    /** Returns what the user should know about running that VM here. Internal: not part of the supported API. */
+    /** Returns what the user should know about running that VM here. */
     public Optional<String> warningFor(ResolvedSpec spec) {
         return Optional.ofNullable(spec.hypervisor() == Hypervisor.CONTAINER ? containerWarning : null);
     }
@@ -373,7 +373,7 @@ public record HostEntry(
         return FEATURES.stream().filter(feature -> feature.isUsed().test(spec));
     }
 
-    /** Returns the feature levels that the settings of a VM need. Internal: not part of the supported API. */
+    /** Returns the feature levels that the settings of a VM need. */
     public static List<Integer> levelsFor(ResolvedSpec spec) {
         return featuresOf(spec).map(Feature::level).toList();
     }

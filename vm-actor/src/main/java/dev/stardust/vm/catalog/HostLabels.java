@@ -10,7 +10,7 @@ public record HostLabels(Map<String, String> labels) {
         labels = new TreeMap<>(labels);
     }
 
-    /** Returns the zones of the cluster's hosts. Internal: not part of the supported API. */
+    /** Returns the zones of the cluster's hosts. */
     public static Zones zones(Picture picture) {
         Map<String, String> zones = new TreeMap<>();
         picture.all(Kind.LABELS).forEach((host, entry) -> {

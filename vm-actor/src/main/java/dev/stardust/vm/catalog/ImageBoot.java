@@ -23,7 +23,7 @@ public record ImageBoot(
 
     /** The file system type of the images that Stardust builds. */
     public static final String EXT4 = "ext4";
-    /** The root type of a layered image. Internal: not part of the supported API. */
+    /** The root type of a layered image. */
     public static final String LAYERS = "layers";
 
     /**
@@ -40,7 +40,7 @@ public record ImageBoot(
         return own == null && root.equals(WHOLE_DISK) && (rootType.equals(EXT4) || layered());
     }
 
-    /** Whether the root is an overlay of layers. Internal: not part of the supported API. */
+    /** Whether the root is an overlay of layers. */
     public boolean layered() {
         return LAYERS.equals(rootType);
     }

@@ -41,7 +41,7 @@ public record ImageEntry(
 
     /**
      * Returns the manifest of the root disk of a VM that sets no disk size. It has the same extents as the image, and
-     * the boot set is recorded under its id. Internal: not part of the supported API.
+     * the boot set is recorded under its id.
      */
     public String defaultRootDisk(ResolvedSpec.Sizes sizes) {
         return boot != null && boot.fillsDisk() && sizeBytes < SpecResolver.DEFAULT_ROOT_BYTES
@@ -49,27 +49,27 @@ public record ImageEntry(
                 : manifest;
     }
 
-    /** Whether the disk consists of layers. Internal: not part of the supported API. */
+    /** Whether the disk consists of layers. */
     public boolean layered() {
         return boot != null && boot.layered();
     }
 
-    /** Whether this cluster wrote every file system of the layered disk. Internal: not part of the supported API. */
+    /** Whether this cluster wrote every file system of the layered disk. */
     public boolean builtHere() {
         return layerTable != null;
     }
 
-    /** Returns the manifests of the disk and of its flat copy, if any. Internal: not part of the supported API. */
+    /** Returns the manifests of the disk and of its flat copy, if any. */
     public List<String> manifests() {
         return flat == null ? List.of(manifest) : List.of(manifest, flat.manifest());
     }
 
-    /** Returns this layered image with a flat copy. Internal: not part of the supported API. */
+    /** Returns this layered image with a flat copy. */
     public ImageEntry withFlat(StoredFile copy) {
         return new ImageEntry(manifest, sizeBytes, sha256, boot, origin, layerTable, copy);
     }
 
-    /** Returns the flat copy as an image. Internal: not part of the supported API. */
+    /** Returns the flat copy as an image. */
     public ImageEntry asFlat() {
         return new ImageEntry(
                 flat.manifest(),

@@ -52,7 +52,7 @@ public record ImageLinux(
         return new ImageLinux(null, null, null, boot.root(), boot.rootType(), boot.init(), "");
     }
 
-    /** Whether the root is an overlay of layers. Internal: not part of the supported API. */
+    /** Whether the root is an overlay of layers. */
     public boolean layered() {
         return ImageBoot.LAYERS.equals(rootType);
     }

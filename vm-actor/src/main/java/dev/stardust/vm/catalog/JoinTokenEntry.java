@@ -3,7 +3,7 @@ package dev.stardust.vm.catalog;
 import java.util.List;
 
 /**
- * A join token with a limited number of uses, under the key {@code join-tokens/HASH}. Internal: not part of the supported API.
+ * A join token with a limited number of uses, under the key {@code join-tokens/HASH}.
  *
  * @param untilS the expiry, in seconds since 1970
  * @param usedBy the host key of each node that has used it; empty text for a node without one

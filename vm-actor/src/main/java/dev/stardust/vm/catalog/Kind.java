@@ -30,7 +30,6 @@ public final class Kind<T> {
 
     public static final Kind<DrainEntry> DRAINS = json("drains/", DrainEntry.class);
 
-    /** Internal: not part of the supported API. */
     public static final Kind<ShutdownEntry> SHUTDOWNS = json("shutdowns/", ShutdownEntry.class);
 
     /** Replication progress by host. A host without an entry runs a version that predates drains. */
@@ -47,10 +46,8 @@ public final class Kind<T> {
     /** The live hosts that have not renewed their leases since an election. Each entry expires with its host's lease. */
     public static final Kind<Boolean> SILENT = json("silent/", Boolean.class);
 
-    /** Internal: not part of the supported API. */
     public static final Kind<MemoryUseEntry> MEMORY_USE = json("memory-use/", MemoryUseEntry.class);
 
-    /** Internal: not part of the supported API. */
     public static final Kind<CpuUseEntry> CPU_USE = json("cpu-use/", CpuUseEntry.class);
 
     /** Written to request garbage collection when a host has released chunks that no entry referenced. */
@@ -68,7 +65,6 @@ public final class Kind<T> {
 
     public static final Kind<ReplicaEntry> REPLICAS = json("replicas/", ReplicaEntry.class);
 
-    /** Internal: not part of the supported API. */
     public static final Kind<MirrorEntry> MIRRORS = json("mirrors/", MirrorEntry.class);
 
     public static final Kind<MemoryEntry> MEMORIES = json("memories/", MemoryEntry.class);
@@ -82,44 +78,34 @@ public final class Kind<T> {
     public static final Kind<Revision> PLANS = json("plans/", Revision.class);
     public static final Kind<Quota> QUOTAS = json("quotas/", Quota.class);
 
-    /** Internal: not part of the supported API. */
     public static final Kind<ScheduleEntry> SCHEDULES = json("schedules/", ScheduleEntry.class);
 
-    /** Internal: not part of the supported API. */
     public static final Kind<DeploymentSnapshot> DEPLOYMENT_SNAPSHOTS =
             json("deployment-snapshots/", DeploymentSnapshot.class);
 
-    /** The file of each deployment snapshot. Internal: not part of the supported API. */
+    /** The file of each deployment snapshot. */
     public static final Kind<Revision> SNAPSHOT_FILES = json("snapshot-files/", Revision.class);
 
-    /** Internal: not part of the supported API. */
     public static final Kind<SnapshotSchedule> SNAPSHOT_SCHEDULES = json("snapshot-schedules/", SnapshotSchedule.class);
 
-    /** Internal: not part of the supported API. */
     public static final Kind<RestoreEntry> RESTORES = json("restores/", RestoreEntry.class);
 
-    /** Internal: not part of the supported API. */
     public static final Kind<CloneEntry> CLONES = json("clones/", CloneEntry.class);
 
-    /** The current version of each secret. Internal: not part of the supported API. */
+    /** The current version of each secret. */
     public static final Kind<String> SECRETS = text("secrets/");
 
-    /** Internal: not part of the supported API. */
     public static final Kind<SecretVersion> SECRET_VERSIONS = json("secret-versions/", SecretVersion.class);
 
-    /** Internal: not part of the supported API. */
     public static final Kind<TokenEntry> TOKENS = json("tokens/", TokenEntry.class);
 
-    /** Internal: not part of the supported API. */
     public static final Kind<JoinTokenEntry> JOIN_TOKENS = json("join-tokens/", JoinTokenEntry.class);
 
-    /** Internal: not part of the supported API. */
     public static final Kind<SignOutEntry> SIGN_OUTS = json("sign-outs/", SignOutEntry.class);
 
-    /** The host id for the fingerprint of each host key. Internal: not part of the supported API. */
+    /** The host id for the fingerprint of each host key. */
     public static final Kind<String> ADMITTED_KEYS = text("admitted-keys/");
 
-    /** Internal: not part of the supported API. */
     public static final Kind<CredentialsEntry> CREDENTIALS = json("credentials/", CredentialsEntry.class);
 
     public static final Kind<VmEntry> VMS = json("vms/", VmEntry.class);
@@ -129,7 +115,7 @@ public final class Kind<T> {
     /** Capacity reservations on the target hosts of VMs that are about to move. */
     public static final Kind<MoveEntry> BOOKINGS = json("moving/", MoveEntry.class);
 
-    /** The moves that the leader continues if their node dies, as JSON. Internal: not part of the supported API. */
+    /** The moves that the leader continues if their node dies, as JSON. */
     public static final Kind<String> PENDING_MOVES = text("pending-moves/");
 
     /** The last migration of each VM. */
@@ -161,7 +147,6 @@ public final class Kind<T> {
     public static final Kind<AddressEntry> ADDRESSES = json("addresses/", AddressEntry.class);
     public static final Kind<RouterEntry> ROUTERS = json("routers/", RouterEntry.class);
 
-    /** Internal: not part of the supported API. */
     public static final Kind<AddressSwap> ADDRESS_SWAPS = json("address-swaps/", AddressSwap.class);
 
     /** The members of the cluster network that take new connections. An entry outlasts a restart of the VM's node. */
@@ -173,7 +158,7 @@ public final class Kind<T> {
     /** The setting that names the kernel for images that specify none. */
     public static final String DEFAULT_KERNEL = "default-kernel";
 
-    /** The start of the names of the settings that record unfinished restores of backups. Internal: not part of the supported API. */
+    /** The start of the names of the settings that record unfinished restores of backups. */
     public static final String RESTORED_BACKUP = "restored-backup";
 
     /**
@@ -275,7 +260,7 @@ public final class Kind<T> {
         return ALL.stream().filter(kind -> key.startsWith(kind.prefix)).findFirst();
     }
 
-    /** Throws {@link IllegalArgumentException} unless the value suits the key. Internal: not part of the supported API. */
+    /** Throws {@link IllegalArgumentException} unless the value suits the key. */
     public static void validate(String key, String value) {
         if (of(key).map(kind -> kind.read(value)).isEmpty()) {
             throw new IllegalArgumentException("invalid entry " + key);

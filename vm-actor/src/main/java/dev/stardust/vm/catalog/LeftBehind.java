@@ -6,7 +6,7 @@ import java.util.stream.Collectors;
 
 /**
  * Builds and reads the names in {@link Kind#LEFT_BEHIND}: the VMs that have failed over while their former host still
- * has their disks. Internal: not part of the supported API.
+ * has their disks.
  */
 public final class LeftBehind {
     private static final String SEPARATOR = "/";

@@ -6,8 +6,6 @@ import java.util.List;
 /**
  * Decides whether a host's disk is running out of space, which makes garbage collection urgent. The host records that
  * under the key {@code garbage/low-space-ID}, with its lease.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class LowSpace {
     private static final String PREFIX = "low-space-";

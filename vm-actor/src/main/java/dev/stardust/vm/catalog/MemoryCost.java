@@ -5,7 +5,7 @@ import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.Overhead;
 import dev.stardust.vm.spec.PersistentMemory;
 
-/** Computes the host memory that a VM needs when its guest uses all of its RAM. Internal: not part of the supported API. */
+/** Computes the host memory that a VM needs when its guest uses all of its RAM. */
 public final class MemoryCost {
     private MemoryCost() {}
 

@@ -18,8 +18,6 @@ import java.util.stream.Stream;
  * The cluster's record of a VM's persistent memory, under the key {@code memories/NAME}. The VM's host creates the
  * entry at the first start.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param vmId the id of the VM
  * @param key the VM's key, wrapped by the cluster key with the id as its context
  * @param head the last known save; null before the first

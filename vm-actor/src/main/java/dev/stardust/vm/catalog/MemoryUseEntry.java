@@ -5,8 +5,6 @@ import java.util.Map;
 /**
  * What a host has measured, under the cluster state key {@code memory-use/ID}. It expires with the host's lease.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param revision {@code usedMib} covers the VMs that were placed on the host up to this revision of the cluster state
  * @param usedMib the measured use, plus estimates for the VMs that are still starting
  * @param largestMib the use of the largest VMs, which a migration needs on its target

@@ -12,8 +12,7 @@ import java.util.function.Predicate;
 
 /**
  * The copies of a replicated volume or disk, under the cluster state key {@code mirrors/NAME}. The names are those of
- * {@link Kind#REPLICAS}. Every change is conditional on the previous entry, and raises the generation. Internal: not part
- * of the supported API.
+ * {@link Kind#REPLICAS}. Every change is conditional on the previous entry, and raises the generation.
  *
  * @param generation its upper bits are the <i>era</i>, which each recovery of the cluster state raises
  * @param primary the id of the copy that the others follow; null if there is none

@@ -20,7 +20,7 @@ import java.util.stream.Stream;
  * Relates mirrors to their volumes, VMs and hosts, and builds their transactions.
  *
  * <p>While a name also has an entry in {@link Kind#REPLICAS}, its mirror has acknowledged no flush, and that replica
- * has the data. Internal: not part of the supported API.
+ * has the data.
  */
 public final class Mirrors {
     /** The setting with the era of {@link MirrorEntry#generation}. */

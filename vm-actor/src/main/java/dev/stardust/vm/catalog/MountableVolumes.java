@@ -8,8 +8,6 @@ import java.util.stream.Collectors;
 
 /**
  * Maintains {@link VolumeEntry#mountable}. A host may mount a volume only as long as no guest could write its blocks.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class MountableVolumes {
     private MountableVolumes() {}

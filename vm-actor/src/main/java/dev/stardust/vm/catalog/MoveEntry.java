@@ -17,15 +17,15 @@ public record MoveEntry(String attempt, String target, String state) {
     /** The prefix of the attempt id in a reservation for a stopped VM or an unused volume. */
     public static final String RELOCATION = "relocation-";
 
-    /** The lifetime of a reservation that is not renewed. Internal: not part of the supported API. */
+    /** The lifetime of a reservation that is not renewed. */
     public static final long RESERVATION_TTL_MS = 60_000;
 
-    /** Returns the name of an unused volume's reservation, which no VM can have. Internal: not part of the supported API. */
+    /** Returns the name of an unused volume's reservation, which no VM can have. */
     public static String nameOfVolume(String volume) {
         return "volume/" + volume;
     }
 
-    /** Whether the migration has assigned the VM to the target. Internal: not part of the supported API. */
+    /** Whether the migration has assigned the VM to the target. */
     public boolean committed() {
         return "committed".equals(state);
     }
@@ -42,7 +42,7 @@ public record MoveEntry(String attempt, String target, String state) {
                 .toList();
     }
 
-    /** Returns the operations that store or renew this reservation. Internal: not part of the supported API. */
+    /** Returns the operations that store or renew this reservation. */
     public List<Op> reserve(String name) {
         String lease = "moving-" + name;
         return List.of(

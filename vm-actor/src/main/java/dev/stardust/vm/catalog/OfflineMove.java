@@ -22,7 +22,7 @@ import java.util.stream.Stream;
  * A move of stopped VMs with their volumes, or of one unused volume, and its transactions. It can also leave
  * volumes on the source, and give the target a {@link ReadOnlyCopy} of them. The move's reservations
  * decide its outcome: it can commit only while it has all of them. Either host learns the outcome by releasing them and
- * then reading the cluster state. Internal: not part of the supported API.
+ * then reading the cluster state.
  *
  * @param vms the placement epoch of each VM on the source
  * @param volumes the volumes to send. The target already has the other volumes of the VMs

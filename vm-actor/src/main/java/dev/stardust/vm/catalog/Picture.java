@@ -68,7 +68,7 @@ public final class Picture {
         return unreadable.isEmpty() ? this : new Picture(revision, values, revisions, HashTreePMap.empty(), index);
     }
 
-    /** Fails like {@link #all} if an entry that it covers cannot be parsed. Internal: not part of the supported API. */
+    /** Fails like {@link #all} if an entry that it covers cannot be parsed. */
     public VmIndex index() {
         if (!unreadable.isEmpty()) {
             Stream.concat(
@@ -80,7 +80,7 @@ public final class Picture {
         return index;
     }
 
-    /** Returns the view that these writes and deletions would produce. Internal: not part of the supported API. */
+    /** Returns the view that these writes and deletions would produce. */
     public Picture with(List<Op> ops) {
         long next = revision + 1;
         List<WatchEvent> events = new ArrayList<>();
@@ -169,7 +169,7 @@ public final class Picture {
         return (Map<String, T>) table(kind);
     }
 
-    /** Returns the names in a table that start with a prefix, in order. Internal: not part of the supported API. */
+    /** Returns the names in a table that start with a prefix, in order. */
     public List<String> namesUnder(Kind<?> kind, String prefix) {
         all(kind);
         return table(kind).tailMap(prefix).keySet().stream()
@@ -203,12 +203,12 @@ public final class Picture {
         return at == null ? new Compare.Absent(kind.key(name)) : new Compare.AtRevision(kind.key(name), at);
     }
 
-    /** Returns the revision at which an entry was last written, or 0. Internal: not part of the supported API. */
+    /** Returns the revision at which an entry was last written, or 0. */
     public long revisionOf(Kind<?> kind, String name) {
         return revisions.getOrDefault(kind.key(name), 0L);
     }
 
-    /** Returns the revision of the last change. Internal: not part of the supported API. */
+    /** Returns the revision of the last change. */
     public long revision() {
         return revision;
     }
@@ -310,7 +310,7 @@ public final class Picture {
         }
     }
 
-    /** Whether a VM is placed on the given host. Internal: not part of the supported API. */
+    /** Whether a VM is placed on the given host. */
     public boolean isOn(String vm, String host) {
         return find(Kind.PLACEMENTS, vm)
                 .filter(place -> place.host().equals(host))
@@ -410,7 +410,7 @@ public final class Picture {
                 .isPresent();
     }
 
-    /** Like {@link VmEntry#failsOver}, also with the volumes that were replicated later. Internal: not part of the supported API. */
+    /** Like {@link VmEntry#failsOver}, also with the volumes that were replicated later. */
     public boolean failsOver(VmEntry vm) {
         return Mirrors.withMirroredMounts(this, vm).failsOver();
     }
@@ -446,7 +446,7 @@ public final class Picture {
         return Math.max(costMib(vm, host) + vm.heldMib() - vm.spec().memoryMib(), changingMib);
     }
 
-    /** Like {@link #reservedMib}, for vCPUs. Internal: not part of the supported API. */
+    /** Like {@link #reservedMib}, for vCPUs. */
     public int reservedCpus(VmEntry vm) {
         Optional<VmEntry> resized = find(Kind.RESIZES, vm.spec().name()).map(ResizeEntry::wanted);
         return Math.max(
@@ -493,7 +493,7 @@ public final class Picture {
         SaveRestrictions.refuse(whyNotLive(vm));
     }
 
-    /** Returns why a VM cannot migrate live, or empty. Internal: not part of the supported API. */
+    /** Returns why a VM cannot migrate live, or empty. */
     public Optional<String> whyNotLive(String vm) {
         ResolvedSpec spec = vms().get(vm).spec();
         return SaveRestrictions.whyUnsavable(spec).or(() -> spec.extras().volumes().stream()

@@ -14,7 +14,7 @@ import java.util.stream.Stream;
 /**
  * The rules for a volume that two hosts have while its readers migrate one by one. Nothing may change the volume during
  * that time, so its readers can run on either host, and a move can stop after any VM. The first host that is left
- * without a VM of the volume gives up its copy. Internal: not part of the supported API.
+ * without a VM of the volume gives up its copy.
  */
 public final class ReadOnlyCopy {
     private ReadOnlyCopy() {}

@@ -2,8 +2,7 @@ package dev.stardust.vm.catalog;
 
 /**
  * The value of {@code resizes/VM}: a change of a VM's size or devices that its host has not confirmed yet. It reserves
- * the new resources and locks the VM, while the VM's entry still holds the old ones. Internal: not part of the
- * supported API.
+ * the new resources and locks the VM, while the VM's entry still holds the old ones.
  *
  * @param id the id by which clients follow the change
  * @param wanted the VM's entry after the change

@@ -260,7 +260,7 @@ public record ResolvedSpec(
         String larger(String manifest, long sizeBytes);
 
         /**
-         * Returns the image, or its flat copy if the guest could not mount its layers. Internal: not part of the supported API.
+         * Returns the image, or its flat copy if the guest could not mount its layers.
          *
          * @param kernel the kernel that boots the image, or null if the image is a data disk
          */
@@ -503,7 +503,7 @@ public record ResolvedSpec(
                 .build();
     }
 
-    /** Returns a copy whose guest sees these CPU features, which may be null. Internal: not part of the supported API. */
+    /** Returns a copy whose guest sees these CPU features, which may be null. */
     public ResolvedSpec withCpuFeatures(CpuFeatureSet seen) {
         return toBuilder()
                 .cpus(new Cpus(cpus.count(), cpus.template(), Objects.toString(seen, null)))

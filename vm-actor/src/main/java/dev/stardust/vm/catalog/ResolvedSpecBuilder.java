@@ -9,7 +9,7 @@ import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.Workload;
 import java.util.List;
 
-/** Creates and copies a {@link ResolvedSpec}. Internal: not part of the supported API. */
+/** Creates and copies a {@link ResolvedSpec}. */
 public final class ResolvedSpecBuilder {
     private String name;
     private int memoryMib;

@@ -8,7 +8,7 @@ import java.util.TreeMap;
 
 /**
  * An unfinished restore or clone of a deployment, under the cluster state key {@code restores/NAME}. The VMs' entries already
- * describe its result. Each phase can be repeated, so the next leader finishes it. Internal: not part of the supported API.
+ * describe its result. Each phase can be repeated, so the next leader finishes it.
  *
  * @param id the id by which clients follow it
  * @param snapshot the name of the {@link DeploymentSnapshot}

@@ -148,22 +148,22 @@ public record Revision(
         return new Revision(file, packed, counts, made, other, prune, freshDisks, overrides, images);
     }
 
-    /** Returns a copy with other overrides, which may be null. Internal: not part of the supported API. */
+    /** Returns a copy with other overrides, which may be null. */
     public Revision overriding(DeployOverrides other) {
         return new Revision(file, packed, counts, made, note, prune, freshDisks, other, images);
     }
 
-    /** Returns a copy with other {@link RevisionImages}, which may be null. Internal: not part of the supported API. */
+    /** Returns a copy with other {@link RevisionImages}, which may be null. */
     public Revision withImages(byte[] other) {
         return new Revision(file, packed, counts, made, note, prune, freshDisks, overrides, other);
     }
 
-    /** Returns the overrides for parsing the file. Internal: not part of the supported API. */
+    /** Returns the overrides for parsing the file. */
     public DeployOverrides overridesOrNone() {
         return overrides == null ? DeployOverrides.NONE : overrides;
     }
 
-    /** Whether both revisions have the same text, replica counts, overrides and known images. Internal: not part of the supported API. */
+    /** Whether both revisions have the same text, replica counts, overrides and known images. */
     public boolean describesSameVms(Revision other) {
         return Arrays.equals(packed, other.packed)
                 && counts.equals(other.counts)

@@ -12,8 +12,7 @@ import java.util.TreeMap;
 import java.util.stream.Stream;
 
 /**
- * The images that a revision was deployed with, which stay usable after their names were given to other images. Internal: not
- * part of the supported API.
+ * The images that a revision was deployed with, which stay usable after their names were given to other images.
  *
  * @param byName each image by its name. An entry of the file that has another image under that name adds the key GROUP/NAME
  */

@@ -5,7 +5,6 @@ import java.util.Optional;
 
 /**
  * The value of {@code rollouts/DEPLOYMENT}: a deploy that is in progress, or an update that is halted or held. The next leader resumes it.
- * Internal: not part of the supported API.
  *
  * @param id the id by which clients follow it
  * @param update its rolling update, or null if all VMs change at once

@@ -85,7 +85,7 @@ public final class Roots {
             Kind.SERVING,
             Kind.SETTINGS);
 
-    /** Receives one root, and the names under which it was added. Internal: not part of the supported API. */
+    /** Receives one root, and the names under which it was added. */
     @FunctionalInterface
     public interface Visitor {
         void visit(String root, Set<String> owners, Root chunks) throws IOException;
@@ -249,7 +249,7 @@ public final class Roots {
         addTold(root, "a VM or volume on a host");
     }
 
-    /** Adds a root that another host reported with its owner. Internal: not part of the supported API. */
+    /** Adds a root that another host reported with its owner. */
     public void addTold(String root, String who) {
         put(root.startsWith(CHUNK) ? CHUNK : MANIFEST, root.substring(1), who);
     }
@@ -269,7 +269,7 @@ public final class Roots {
         });
     }
 
-    /** Visits each root, in the form of {@link #told} unless it is a replica. Internal: not part of the supported API. */
+    /** Visits each root, in the form of {@link #told} unless it is a replica. */
     public void forEachRoot(Visitor visitor) throws IOException {
         forEachRoot(leaf -> true, visitor);
     }

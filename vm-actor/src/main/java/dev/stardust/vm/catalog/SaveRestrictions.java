@@ -9,7 +9,7 @@ import dev.stardust.vm.spec.VolumeMount;
 import java.util.Optional;
 import java.util.stream.Collectors;
 
-/** The parts of a spec that prevent a VM from being saved or moved. Internal: not part of the supported API. */
+/** The parts of a spec that prevent a VM from being saved or moved. */
 public final class SaveRestrictions {
     private SaveRestrictions() {}
 

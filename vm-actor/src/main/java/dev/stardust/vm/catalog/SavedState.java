@@ -5,8 +5,6 @@ import java.util.Optional;
 /**
  * The saved memory and device state of a VM, from which a machine can resume instead of booting.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param memory the id of the memory's manifest, in hex
  * @param deviceState the reference to the saved CPU and device state; see {@link StoredState}
  */

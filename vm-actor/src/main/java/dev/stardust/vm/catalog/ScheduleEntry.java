@@ -4,7 +4,7 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * The value of {@code schedules/DEPLOYMENT}. Internal: not part of the supported API.
+ * The value of {@code schedules/DEPLOYMENT}.
  *
  * @param suspended whether the deployment was stopped, so that no job is due until it is started or deployed again
  * @param checkedS for each scheduled job, the Unix time up to which its runs have been claimed

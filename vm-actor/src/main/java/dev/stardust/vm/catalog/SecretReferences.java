@@ -19,7 +19,7 @@ import java.util.regex.MatchResult;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Resolves and finds the references to the cluster's secrets. Has no side effects. Internal: not part of the supported API. */
+/** Resolves and finds the references to the cluster's secrets. Has no side effects. */
 public final class SecretReferences {
     /** The version of a value that a dry run would store. */
     public static final String UNSTORED = "0".repeat(SecretUse.VERSION_DIGITS);

@@ -6,7 +6,6 @@ import java.util.stream.Stream;
 
 /**
  * One value of a secret, under the cluster state key {@code secret-versions/NAME@VERSION}. It never changes, apart from its times.
- * Internal: not part of the supported API.
  *
  * @param created in ISO 8601 format
  * @param usedMs when a request last named this version. A deploy may be about to refer to it

@@ -5,7 +5,7 @@ import java.util.List;
 
 /**
  * Marks a host that is about to reboot or power off, under the cluster state key {@code shutdowns/ID}. The host's node deletes
- * it when it registers again, before it starts a VM. Internal: not part of the supported API.
+ * it when it registers again, before it starts a VM.
  *
  * @param ownsDrain whether the host is drained only for the shutdown. Such a drain moves only running VMs, and ends with it
  * @param stopped whether all VMs on the host have stopped, and none can start

@@ -6,7 +6,7 @@ import java.util.stream.Stream;
 
 /**
  * The sessions of one token that were signed out, under the key {@code sign-outs/TOKEN}. A session is identified by its
- * expiry, which a renewal keeps. Internal: not part of the supported API.
+ * expiry, which a renewal keeps.
  *
  * @param expiriesUs in microseconds since 1970, ascending. A full list also stands for all older sessions, so that no
  *     token can grow the cluster state, and no session returns.

@@ -3,8 +3,6 @@ package dev.stardust.vm.catalog;
 /**
  * The signed list of the files of one Stardust build, under the key {@code signed-builds/SHA256}.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param files one line for each file, as {@code sha256sum} prints it; the key is the SHA-256 of this text
  * @param signature Base64
  * @param added when the cluster received the list, ISO 8601

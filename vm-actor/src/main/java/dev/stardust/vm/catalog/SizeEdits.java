@@ -10,10 +10,7 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 
-/**
- * Pure functions that change the vCPUs, memory and hotplug limits in a VM's spec. Internal: not part of the supported
- * API.
- */
+/** Pure functions that change the vCPUs, memory and hotplug limits in a VM's spec. */
 public final class SizeEdits {
     private SizeEdits() {}
 

@@ -65,7 +65,7 @@ public record SnapshotEntry(
     /** Marks a snapshot that stands for a VM in a cluster backup. The backup restores the VM's volumes separately. */
     public static final String BACKUP = "backup";
 
-    /** The mark of a snapshot that came from a bundle. Internal: not part of the supported API. */
+    /** The mark of a snapshot that came from a bundle. */
     public static final String IMPORTED = "imported";
 
     public SnapshotEntry {
@@ -215,7 +215,7 @@ public record SnapshotEntry(
         return alone(withDeployment(snapshot)).withFolders(List.of());
     }
 
-    /** Returns the spec that restores the VM together with its deployment. Internal: not part of the supported API. */
+    /** Returns the spec that restores the VM together with its deployment. */
     public ResolvedSpec withDeployment(String snapshot) {
         return SpecRestore.fromSnapshot(spec, snapshot, spec.name(), spec.networks(), true);
     }
@@ -283,7 +283,7 @@ public record SnapshotEntry(
 
     /**
      * Returns a copy with the result of {@link #networksOfCopy}. It boots if it leaves the cluster network, because the saved
-     * guest is configured for that network. Internal: not part of the supported API.
+     * guest is configured for that network.
      */
     public static ResolvedSpec connect(ResolvedSpec copy, List<ResolvedSpec.Nic> networks) {
         ResolvedSpec connected = copy.withNetworks(networks);
@@ -295,7 +295,7 @@ public record SnapshotEntry(
 
     /**
      * Returns the interfaces of a new VM that starts from this snapshot. Requested ones must be of the snapshot's kinds;
-     * ports, addresses, limits and the names of cluster networks may differ. Internal: not part of the supported API.
+     * ports, addresses, limits and the names of cluster networks may differ.
      */
     public List<ResolvedSpec.Nic> networksOfCopy(VmSpec wanted) {
         if (wanted.networks().isEmpty()) {
@@ -375,7 +375,7 @@ public record SnapshotEntry(
                 .policy(policy);
     }
 
-    /** Creates and copies this record. Internal: not part of the supported API. */
+    /** Creates and copies this record. */
     public static final class Builder {
         private ResolvedSpec spec;
         private String made;

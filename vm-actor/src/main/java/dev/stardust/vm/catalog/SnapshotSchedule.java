@@ -1,8 +1,7 @@
 package dev.stardust.vm.catalog;
 
 /**
- * When a deployment is snapshotted, under the cluster state key {@code snapshot-schedules/NAME}. Internal: not part of the
- * supported API.
+ * When a deployment is snapshotted, under the cluster state key {@code snapshot-schedules/NAME}.
  *
  * @param keep how many of the scheduled snapshots are kept
  */

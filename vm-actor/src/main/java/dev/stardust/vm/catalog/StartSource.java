@@ -2,11 +2,7 @@ package dev.stardust.vm.catalog;
 
 import java.util.Optional;
 
-/**
- * Where a VM's machine gets its initial state: from a boot, from saved state, or from an incoming migration.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Where a VM's machine gets its initial state: from a boot, from saved state, or from an incoming migration. */
 public sealed interface StartSource {
     /** Starts the key of a cached boot that was saved before any disk was read. */
     String KERNEL_BOOT_PREFIX = "kernel-";

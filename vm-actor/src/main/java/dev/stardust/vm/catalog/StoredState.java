@@ -25,8 +25,6 @@ import java.lang.ref.Reference;
  * <p>Another prefix marks an untrusted state: that of a bundle without a trusted signer, or of a VM that has resumed
  * such a state. Only a confined process may load it. As a part of the reference, the mark follows every copy.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param id the id of the chunk or the manifest, in hex
  */
 public record StoredState(String id, boolean isManifest) {

@@ -9,8 +9,6 @@ import java.util.stream.Stream;
 /**
  * An object whose chunks stay in L2. The pin belongs to the name, so it also applies to a replacement of the object.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param kind image, snapshot, vm or volume
  */
 public record TierPin(String kind, String name) {

@@ -4,7 +4,7 @@ import dev.stardust.cluster.security.Grants;
 import dev.stardust.cluster.security.Role;
 
 /**
- * An API token in the cluster state, under the key {@code tokens/NAME}. Internal: not part of the supported API.
+ * An API token in the cluster state, under the key {@code tokens/NAME}.
  *
  * @param hash the SHA-256 of the token, in hex
  * @param prefix the start of the names that the token is limited to; empty for all names

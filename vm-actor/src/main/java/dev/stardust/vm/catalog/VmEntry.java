@@ -251,7 +251,7 @@ public record VmEntry(
         return first == null || deployment.isEmpty() ? nowMib : Math.max(nowMib, size.applyAsInt(first));
     }
 
-    /** Returns the VM's vCPUs, now or after its next boot. Internal: not part of the supported API. */
+    /** Returns the VM's vCPUs, now or after its next boot. */
     public int mostCpus() {
         return largestMib(each -> each.cpus().count());
     }
@@ -368,12 +368,12 @@ public record VmEntry(
         return changed.withDrift(fields);
     }
 
-    /** Returns the replica group of a deployment's VM, also for an old entry. Internal: not part of the supported API. */
+    /** Returns the replica group of a deployment's VM, also for an old entry. */
     public String replicaGroupOrGuess() {
         return replicaGroup != null ? replicaGroup : LegacyReplicaGroups.guess(spec.name());
     }
 
-    /** Whether a deployment's VM is in one of these replica groups. Internal: not part of the supported API. */
+    /** Whether a deployment's VM is in one of these replica groups. */
     public boolean belongsTo(Set<String> replicaGroups) {
         // An old entry may also be a single VM, whose group has its whole name.
         return replicaGroups.contains(replicaGroupOrGuess())
@@ -459,7 +459,7 @@ public record VmEntry(
                 .replicaGroup(replicaGroup);
     }
 
-    /** Creates and copies this record. Internal: not part of the supported API. */
+    /** Creates and copies this record. */
     public static final class Builder {
         private ResolvedSpec spec;
         private String deployment = "";

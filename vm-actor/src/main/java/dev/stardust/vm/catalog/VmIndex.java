@@ -15,7 +15,7 @@ import org.pcollections.TreePMap;
 
 /**
  * Sums and lookups over all VMs and volumes of a {@link Picture}, so that a placement need not scan them. A change of the
- * cluster state updates only the VMs that it concerns. Immutable. Internal: not part of the supported API.
+ * cluster state updates only the VMs that it concerns. Immutable.
  */
 public final class VmIndex {
     static final VmIndex EMPTY = new VmIndex(HashTreePMap.empty());

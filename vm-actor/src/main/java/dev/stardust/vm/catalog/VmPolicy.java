@@ -10,8 +10,6 @@ import java.util.function.Predicate;
 /**
  * The settings of a VM that are not part of its machine, and that its copies inherit.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param snapshots the snapshot schedule, or null
  */
 public record VmPolicy(Map<String, String> labels, Rules rules, SnapshotPolicy snapshots) {

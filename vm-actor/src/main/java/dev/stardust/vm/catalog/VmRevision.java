@@ -4,7 +4,7 @@ import com.fasterxml.jackson.annotation.JsonInclude;
 import java.util.List;
 
 /**
- * The revision of a deployment that one of its VMs runs. Internal: not part of the supported API.
+ * The revision of a deployment that one of its VMs runs.
  *
  * @param number the revision that the VM boots; 0 if an older version deployed the VM
  * @param previous the revision that the VM runs while it is out of date, or null if that is unknown

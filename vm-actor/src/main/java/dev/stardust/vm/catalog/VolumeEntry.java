@@ -95,7 +95,7 @@ public record VolumeEntry(
         return new VolumeEntry(host, mib, origin, unfilled, replicated, mountable, id, copyOn, minCopies, owner);
     }
 
-    /** Returns a copy that is replicated or local. Internal: not part of the supported API. */
+    /** Returns a copy that is replicated or local. */
     public VolumeEntry withDurability(boolean isReplicated, Integer minimum) {
         return new VolumeEntry(
                 host, sizeMib, origin, unfilled, isReplicated ? true : null, mountable, id, copyOn, minimum, owner);
@@ -133,7 +133,7 @@ public record VolumeEntry(
         return new VolumeEntry(host, sizeMib, origin, unfilled, replicated, mountable, id, other, minCopies, owner);
     }
 
-    /** Returns a copy with another owner, which may be null. Internal: not part of the supported API. */
+    /** Returns a copy with another owner, which may be null. */
     public VolumeEntry withOwner(VolumeOwner other) {
         return new VolumeEntry(host, sizeMib, origin, unfilled, replicated, mountable, id, copyOn, minCopies, other);
     }

@@ -7,7 +7,7 @@ import java.util.Map;
 
 /**
  * The deployment that a volume was created for. Names alone cannot show it: {@code shop-test-data} can be the volume {@code data}
- * of {@code shop-test}, or {@code test-data} of {@code shop}. Internal: not part of the supported API.
+ * of {@code shop-test}, or {@code test-data} of {@code shop}.
  *
  * @param removed true if that deployment was removed, and no later one of its name has used the volume; else null
  */

@@ -16,8 +16,6 @@ import org.slf4j.LoggerFactory;
  * Deletes the unused files that a starting node finds, and never fails. Files that cannot be deleted move to {@code
  * leftovers/} in the data directory, so that no later VM adopts them. If they cannot be moved either, a link there
  * points to them.
- *
- * <p>Internal: not part of the supported API.
  */
 public record Leftovers(Path data) {
     private static final Logger LOG = LoggerFactory.getLogger(Leftovers.class);

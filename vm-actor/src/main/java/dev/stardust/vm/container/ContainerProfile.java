@@ -5,7 +5,7 @@ import dev.stardust.vm.driver.DriverProfile;
 import java.util.EnumSet;
 import java.util.Set;
 
-/** Containers that systemd-nspawn runs on the host's kernel. Internal: not part of the supported API. */
+/** Containers that systemd-nspawn runs on the host's kernel. */
 public enum ContainerProfile implements DriverProfile {
     INSTANCE;
 

@@ -34,11 +34,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
 
-/**
- * Deduplicates the writes of this host's VMs in the background. Disks take turns, one batch at a time.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Deduplicates the writes of this host's VMs in the background. Disks take turns, one batch at a time. */
 public final class Deduplicator implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Deduplicator.class);
     private static final long TICK_MS = 1_000;

@@ -26,8 +26,6 @@ import org.slf4j.LoggerFactory;
 /**
  * Measures how full the volumes and root disks of this host are. It reads them as the guests have last flushed them, so it
  * needs no guest and wakes none. Thread safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class FileSystemMeter {
     /** The actor's name. */

@@ -20,7 +20,7 @@ import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 
-/** Measures the disks, volumes and chunks of this host for {@code stardust df}. Internal: not part of the supported API. */
+/** Measures the disks, volumes and chunks of this host for {@code stardust df}. */
 public final class HostUsage {
     /** The actor's name. */
     public static final String NAME = "usage";

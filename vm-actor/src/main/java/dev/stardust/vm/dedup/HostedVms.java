@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CancellationException;
 
-/** The VMs of this host, as deduplication sees them. Methods block. Internal: not part of the supported API. */
+/** The VMs of this host, as deduplication sees them. Methods block. */
 public interface HostedVms {
     /**
      * A VM on this host.

@@ -19,7 +19,7 @@ public final class DeviceKinds {
     /** The settings of a device that the host added for its own use. */
     public static final JsonNode IMPLICIT = TextNode.valueOf("implicit");
 
-    /** The settings of the balloon that an overcommitted host adds. Internal: not part of the supported API. */
+    /** The settings of the balloon that an overcommitted host adds. */
     public static final JsonNode ELASTIC = TextNode.valueOf("elastic");
 
     private DeviceKinds() {}

@@ -28,14 +28,13 @@ public final class BaseExport {
     public static final String MOMENT = "base.moment";
 
     /**
-     * Pauses the guest, or freezes a container's file systems, until {@link #MOMENT} or {@link #DONE}, but for at most {@link #HOLD_LIMIT_MS}. Internal: not part of the supported API.
+     * Pauses the guest, or freezes a container's file systems, until {@link #MOMENT} or {@link #DONE}, but for at most {@link #HOLD_LIMIT_MS}.
      */
     public static final String HOLD = "base.hold";
 
-    /** Makes {@link #MOMENT} fail unless the guest is still paused by {@link #HOLD}. Internal: not part of the supported API. */
+    /** Makes {@link #MOMENT} fail unless the guest is still paused by {@link #HOLD}. */
     public static final String HELD = "held";
 
-    /** Internal: not part of the supported API. */
     public static final long HOLD_LIMIT_MS = 15_000;
 
     /** Releases the resources of an export. Call it after the guest has resumed. */

@@ -1,6 +1,6 @@
 package dev.stardust.vm.disk;
 
-/** Receives the events that a disk in a worker sends to the node. Internal: not part of the supported API. */
+/** Receives the events that a disk in a worker sends to the node. */
 @FunctionalInterface
 public interface DiskEvents {
     /** Sends one event, whose body serializes to a map. Must not block. */

@@ -75,7 +75,7 @@ public final class DiskOpener implements AutoCloseable {
     }
 
     /**
-     * Opens the copy of a mirror for writing. Internal: not part of the supported API.
+     * Opens the copy of a mirror for writing.
      *
      * @param vm the VM's directory, which gets the socket for the node
      */

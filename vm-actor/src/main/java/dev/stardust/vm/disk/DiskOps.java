@@ -26,10 +26,10 @@ public final class DiskOps {
     /** Grows a disk; see {@link MachineDisk#grow}. The layer is ignored. */
     public static final String GROW = "disk.grow";
 
-    /** Takes an {@link Extend}; see {@link MachineDisk#extend}. Internal: not part of the supported API. */
+    /** Takes an {@link Extend}; see {@link MachineDisk#extend}. */
     public static final String EXTEND = "disk.extend";
 
-    /** Takes an {@link Extend}; see {@link MountedDisks#grow}. Internal: not part of the supported API. */
+    /** Takes an {@link Extend}; see {@link MountedDisks#grow}. */
     public static final String GROW_MOUNT = "disk.grow-mount";
 
     /** Takes a {@link Select}, and returns the next batch to deduplicate; see {@link MachineDisk#deduplication}. */
@@ -52,7 +52,7 @@ public final class DiskOps {
     /** Whether the overlay is now in use. */
     public record Committed(boolean active) {}
 
-    /** A disk's serial number and its new size. Internal: not part of the supported API. */
+    /** A disk's serial number and its new size. */
     public record Extend(String serial, long sizeBytes) {}
 
     /** One layer of a disk. */

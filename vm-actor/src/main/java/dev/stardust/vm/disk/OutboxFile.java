@@ -23,8 +23,6 @@ import java.util.Arrays;
  * The file of an {@link Outbox}. A plain file holds the writes of a {@link WriteBatch}. An encrypted file starts with
  * {@code SDOUTBX1} and a {@link FileKey}, and holds the same bytes in frames: a big-endian u32 length, and that many
  * bytes from {@link DataKey#encrypt}. Not thread safe.
- *
- * <p>Internal: not part of the supported API.
  */
 @RunsIn(BOTH)
 public final class OutboxFile implements AutoCloseable {

@@ -63,7 +63,7 @@ public final class VolumeBlockBackend implements BlockBackend {
         return writable;
     }
 
-    /** Whether standby hosts have the disk, so that a migration need not send it. Internal: not part of the supported API. */
+    /** Whether standby hosts have the disk, so that a migration need not send it. */
     public boolean isMirrored() {
         return replication instanceof MirroredDisk;
     }
@@ -79,7 +79,7 @@ public final class VolumeBlockBackend implements BlockBackend {
         return withOutboxFile(folder.resolve(Outbox.FILE), events);
     }
 
-    /** Like {@link #withOutbox}, for the file of {@link OutboxFile#of}. Internal: not part of the supported API. */
+    /** Like {@link #withOutbox}, for the file of {@link OutboxFile#of}. */
     public VolumeBlockBackend withOutboxFile(Path file, DiskEvents events) {
         return new VolumeBlockBackend(volume, content, new Outbox(volume, file, events));
     }

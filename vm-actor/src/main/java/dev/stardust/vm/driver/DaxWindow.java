@@ -7,8 +7,6 @@ import java.util.stream.Collectors;
 /**
  * A machine's read-only view of its image layers, composed of host files.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param parts in ascending order; the gaps read as zeros
  * @param here the marker file that lists the loaded pieces, or null if the files are complete
  */

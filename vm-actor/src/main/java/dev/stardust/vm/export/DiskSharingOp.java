@@ -3,8 +3,6 @@ package dev.stardust.vm.export;
 /**
  * The worker operation that executes a disk sharing request of a Linux guest. The request is a disk's serial number,
  * padded with zeros, and the bytes that a driver would send. The response is the status and the data.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class DiskSharingOp {
     public static final String NAME = "disk.sharing";

@@ -3,8 +3,6 @@ package dev.stardust.vm.export;
 /**
  * The worker operations that move a running VM to another worker of the same host. They exchange files in a directory,
  * which the node passes from the old worker to the new one.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class MoveOps {
     /** Takes {@link Location}, and copies the memory while the guest runs. */

@@ -15,8 +15,6 @@ import java.util.Optional;
 /**
  * A file with the RAM or the device state of a sleeping VM. It is a sparse copy, or on an encrypted host a sequence of
  * encrypted ranges, as {@code docs/internals/formats-sleep.md} describes.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class SleepFile implements AutoCloseable {
     public static final int PIECE_BYTES = 256 << 10;

@@ -3,8 +3,6 @@ package dev.stardust.vm.export;
 /**
  * The worker operations for VMs that pause and sleep. The files are those of {@link MoveOps}, but they are written in
  * one pass and without a second copy in memory.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class SleepOps {
     /** Pauses the guest. Unlike a pause for a snapshot, it needs no memory. */

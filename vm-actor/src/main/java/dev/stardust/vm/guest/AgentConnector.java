@@ -18,8 +18,6 @@ import java.util.concurrent.Executor;
 /**
  * Connects the node to a VM's guest agent. The connection uses a Unix socket in the VM's directory: either the host
  * side of a virtio-serial port, or the VM's vsock socket.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class AgentConnector {
     public static final String PORT = "agent.sock";

@@ -17,8 +17,6 @@ import java.util.function.LongSupplier;
 /**
  * Manages the console sessions of this host's VMs. A session is a connection to the console socket of the VM's worker.
  * It opens with its first exchange, and closes with the console or after an idle timeout.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class ConsoleSessions implements AutoCloseable {
     /** Small enough for one cluster message (an Artery frame). */

@@ -1,10 +1,6 @@
 package dev.stardust.vm.guest;
 
-/**
- * The outcome of one request in an exec or attach session.
- *
- * <p>Internal: not part of the supported API.
- */
+/** The outcome of one request in an exec or attach session. */
 public sealed interface ExecEvent {
     /**
      * Output of the command.

@@ -3,8 +3,6 @@ package dev.stardust.vm.guest;
 /**
  * Input for the command of an exec or attach session.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param bytes data for standard input; may be empty
  * @param end whether to close standard input
  * @param signal a signal to send, or 0

@@ -5,7 +5,7 @@ import dev.stardust.vm.agent.OutputListener;
 import java.io.ByteArrayOutputStream;
 import java.util.concurrent.CompletionStage;
 
-/** Asks a guest's agent which pages its kernel has free. Internal: not part of the supported API. */
+/** Asks a guest's agent which pages its kernel has free. */
 public final class FreePages implements OutputListener {
     /** The agent lists at most 65,536 runs. */
     private static final int MAX_OUTPUT_BYTES = 65_536 * 2 * Integer.BYTES;

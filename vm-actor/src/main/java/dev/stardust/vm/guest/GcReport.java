@@ -5,7 +5,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * A guest's report of a garbage collection. Internal: not part of the supported API.
+ * A guest's report of a garbage collection.
  *
  * @param complete whether the guest finished before the timeout
  */

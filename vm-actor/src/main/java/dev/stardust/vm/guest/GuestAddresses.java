@@ -13,8 +13,6 @@ import java.util.Map;
 /**
  * The MAC addresses and the IP configuration that a host has assigned to a guest's network interfaces.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param macs the MAC addresses, in interface order
  * @param address the IP configuration of the first interface, in the guest agent's format; null if the guest keeps
  *     its IP addresses

@@ -39,8 +39,6 @@ import org.slf4j.LoggerFactory;
 /**
  * Keeps a connection to the guest agent of every running VM on this host. {@link AgentSupervisor} makes the decisions,
  * and this class performs them. All state is confined to one thread, and no method blocks.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class GuestAgents {
     private static final Logger LOG = LoggerFactory.getLogger(GuestAgents.class);

@@ -11,7 +11,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 
-/** Runs the agent's garbage collection in a guest. Internal: not part of the supported API. */
+/** Runs the agent's garbage collection in a guest. */
 public final class GuestCollector implements OutputListener {
     private static final int MAX_OUTPUT_BYTES = 16 << 10;
 

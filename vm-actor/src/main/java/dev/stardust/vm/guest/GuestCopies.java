@@ -26,8 +26,6 @@ import java.util.function.LongSupplier;
 /**
  * Copies files between clients and the guests of this host. Each file passes through a spool file on the host, so that
  * an interrupted transfer on either side can be resumed. Thread-safe; no method blocks.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class GuestCopies {
     private static final int MAX_COPIES = 64;

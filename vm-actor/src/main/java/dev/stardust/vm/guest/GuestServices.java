@@ -9,8 +9,6 @@ import java.util.function.LongSupplier;
 /**
  * Owns a host's guest agent connections, exec sessions and file copies, and the lanes that they run on. A serial lane
  * makes all decisions, and a parallel lane does the blocking I/O.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class GuestServices implements AutoCloseable {
     private final Lane loop = Background.shared().lane("guests");

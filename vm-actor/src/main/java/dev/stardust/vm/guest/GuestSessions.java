@@ -15,8 +15,6 @@ import java.util.function.Supplier;
  * Manages the exec and attach sessions in the guests of this host. A session closes when its command exits, or after a
  * minute without requests. An idle session's command is killed, unless it is the VM's main command. Thread-safe; no
  * method blocks.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class GuestSessions {
     private static final int MAX_SESSIONS = 256;

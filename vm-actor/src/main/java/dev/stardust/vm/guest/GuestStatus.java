@@ -3,8 +3,6 @@ package dev.stardust.vm.guest;
 /**
  * The readiness and health of a guest.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param ready whether the guest agent responds
  * @param health "starting", "healthy" or "unhealthy"; empty for a VM without a health check
  * @param started whether the guest is set up, and its main command has started if it has one

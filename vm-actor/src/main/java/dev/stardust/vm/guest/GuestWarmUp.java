@@ -14,8 +14,6 @@ import java.util.concurrent.TimeUnit;
 /**
  * Warms up an emulated guest: runs the steps of a VM start once, so that QEMU has already translated that code when a
  * real VM takes the guest over.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class GuestWarmUp {
     private static final long LIMIT_S = 20;

@@ -22,7 +22,7 @@ import java.util.List;
 
 /**
  * Encrypts and decrypts the values of the cluster's secrets. A small value is part of the cluster state, and a large one is
- * stored as chunks. Methods block. Internal: not part of the supported API.
+ * stored as chunks. Methods block.
  */
 public record SecretStore(Catalog catalog, KeyWrapper keys, ChunkTier chunks) {
     public static final int MAX_BYTES = 32 << 20;

@@ -19,8 +19,6 @@ import org.slf4j.LoggerFactory;
  * Carries exec and attach sessions across live migrations. Before the guest is paused, the source parks each session
  * in the guest agent and forgets it. The host on which the guest runs next, which is the source again after an abort,
  * recreates the sessions that it finds parked there. Thread-safe; no method blocks.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class SessionMigrations {
     private static final Logger LOG = LoggerFactory.getLogger(SessionMigrations.class);

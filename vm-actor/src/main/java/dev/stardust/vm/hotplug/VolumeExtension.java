@@ -8,7 +8,7 @@ import dev.stardust.vm.worker.HotplugOps;
 import java.io.IOException;
 import java.util.Map;
 
-/** Enlarges a volume and its file system while a guest writes to it. Internal: not part of the supported API. */
+/** Enlarges a volume and its file system while a guest writes to it. */
 public record VolumeExtension(LiveVm vm, VolumeMount volume) {
     /** Returns why the file system has not grown with the volume, or an empty string. Blocks. */
     public String to(long sizeBytes) throws IOException {

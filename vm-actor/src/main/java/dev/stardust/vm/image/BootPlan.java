@@ -44,7 +44,7 @@ public record BootPlan(ImageBoot boot, KernelFile own, Path initrd, List<String>
                 : planner.disk(work);
     }
 
-    /** Chooses the boot settings of a layered container image. Internal: not part of the supported API. */
+    /** Chooses the boot settings of a layered container image. */
     public static BootPlan ofLayers(BootRequest request, ContainerConfig config, Kernels kernels) {
         return new Planner(request, null, kernels).container(config, ImageBoot.LAYERS);
     }

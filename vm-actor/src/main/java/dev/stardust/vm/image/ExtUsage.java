@@ -12,8 +12,6 @@ import java.util.Optional;
  * How full an ext2, ext3 or ext4 file system is. It is counted from the group descriptors, because the superblock's
  * counters are outdated while the file system is mounted. A guest may have written any content.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param sizeBytes the size without the file system's own tables, as {@code df} shows it
  * @param usedPercent the share of the blocks or of the inodes that an unprivileged user can no longer get, rounded up
  */

@@ -37,8 +37,6 @@ import java.util.stream.Stream;
  * place, because a lazily started guest may already map it. A second name marks it as complete and synced, so a crash
  * leaves at worst a file that is filled again. Each VM lists the files that it uses in its own directory. Thread-safe;
  * methods block.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class LayerFiles {
     private static final String DATA = ".layer";

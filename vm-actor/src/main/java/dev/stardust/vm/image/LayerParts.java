@@ -17,8 +17,6 @@ import java.util.stream.Collectors;
 /**
  * The read-only start of a layered disk, divided into the parts that {@link LayerFiles} stores.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param parts the layer table, then the layers from the lowest
  * @param sizeBytes the offset of the writable file system
  */

@@ -15,11 +15,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Pattern;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 
-/**
- * Determines from a kernel's modules whether it can mount a layered root.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Determines from a kernel's modules whether it can mount a layered root. */
 public final class LayerSupport {
     private static final Pattern MODULE = Pattern.compile("/(erofs|overlay)\\.ko");
     private static final int MAX_LIST_BYTES = 8 << 20;

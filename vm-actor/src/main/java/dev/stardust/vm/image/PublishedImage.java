@@ -28,8 +28,6 @@ import java.util.stream.Stream;
  * The {@code config} section of a published image. It refers to no host resources, and has no field that an import
  * could not have set.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param disk the id of the disk's manifest
  * @param sha256 the hash of the raw disk as the publisher states it, for display
  * @param boot null for a data disk

@@ -30,7 +30,7 @@ public final class Initramfs {
         own(modulesRoot, persistentMemory, NfsRole.NONE, out);
     }
 
-    /** Also includes the modules for shared volumes. Internal: not part of the supported API. */
+    /** Also includes the modules for shared volumes. */
     public static void own(Path modulesRoot, boolean persistentMemory, NfsRole nfs, Path out) throws IOException {
         try (CpioWriter cpio = new CpioWriter(new BufferedOutputStream(Files.newOutputStream(out)))) {
             cpio.folder("dev");

@@ -1,6 +1,6 @@
 package dev.stardust.vm.initramfs;
 
-/** The NFS modules that a guest loads at boot. Internal: not part of the supported API. */
+/** The NFS modules that a guest loads at boot. */
 public enum NfsRole {
     NONE(null),
     CLIENT("nfsv4"),

@@ -5,7 +5,7 @@ import java.nio.file.Path;
 
 /**
  * The paths in a node's data directory. They are part of the stored format: nodes and workers of other versions use
- * the same ones. Internal: not part of the supported API.
+ * the same ones.
  */
 public final class DataLayout {
     public static final String SHARED_MEMORY = "shared";

@@ -10,8 +10,6 @@ import java.util.Optional;
 
 /**
  * What a start does if another program uses one of the VM's published ports. The port always stays with that program.
- *
- * <p>Internal: not part of the supported API.
  */
 public enum BusyPorts {
     /** Fail the start. */

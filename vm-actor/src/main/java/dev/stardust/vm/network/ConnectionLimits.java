@@ -8,7 +8,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Limits each guest's share of the host's connection-tracking table. A packet that these rules drop creates no entry. They
  * have their own nftables table, so that a change of other rules keeps the counts, and a missing kernel module breaks no
- * network. Internal: not part of the supported API.
+ * network.
  */
 public final class ConnectionLimits {
     /** The command that loads the kernel modules for all limits. */

@@ -11,7 +11,7 @@ import java.nio.file.StandardCopyOption;
 
 /**
  * Sets up the LD_PRELOAD library (src/network/flows.c) that does the job of {@link ConnectionLimits} for passt and QEMU's
- * user network. Internal: not part of the supported API.
+ * user network.
  */
 @RunsIn(BOTH)
 public final class FlowLimit {

@@ -151,7 +151,7 @@ public final class HostNetwork implements AutoCloseable {
         removeUnusedNat();
     }
 
-    /** Whether no interface and no NAT bridge is recorded. Internal: not part of the supported API. */
+    /** Whether no interface and no NAT bridge is recorded. */
     public boolean isEmpty() {
         return state.nics().isEmpty() && state.subnet() == null;
     }
@@ -176,7 +176,7 @@ public final class HostNetwork implements AutoCloseable {
         return attach(vm, index, spec, wantedAddress, BusyPorts.FAIL);
     }
 
-    /** Like the other {@code attach}, with a choice for ports in use. Internal: not part of the supported API. */
+    /** Like the other {@code attach}, with a choice for ports in use. */
     public synchronized GuestNic attach(String vm, int index, NicSpec spec, String wantedAddress, BusyPorts busy) {
         Optional<GuestNic> known =
                 state.nics().stream().filter(isNic(vm, index)).findFirst();
@@ -249,7 +249,7 @@ public final class HostNetwork implements AutoCloseable {
         }
     }
 
-    /** Returns the ports of a stopped VM on the NAT bridge to the host. Internal: not part of the supported API. */
+    /** Returns the ports of a stopped VM on the NAT bridge to the host. */
     public void closePorts(String vm) {
         for (GuestNic nic : state.behindNat()) {
             if (nic.vm().equals(vm) && !nic.ports().isEmpty()) {
@@ -428,7 +428,7 @@ public final class HostNetwork implements AutoCloseable {
 
     /**
      * Keeps the NAT bridge and its taps for a while, even if they become unused. Creating and removing them takes longer
-     * than a short-lived container runs. Internal: not part of the supported API.
+     * than a short-lived container runs.
      */
     public synchronized void linger() {
         lingering++;

@@ -39,7 +39,7 @@ public record NetworkSettings(
         }
     }
 
-    /** Returns the NAT bridge of the guests in a state file. Internal: not part of the supported API. */
+    /** Returns the NAT bridge of the guests in a state file. */
     public static Optional<String> bridgeInUse(Path stateFile) {
         return NetworkState.read(stateFile).behindNat().stream()
                 .map(GuestNic::bridge)

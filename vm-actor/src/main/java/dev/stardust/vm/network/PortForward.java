@@ -23,7 +23,7 @@ public record PortForward(int hostPort, int guestPort, String address, String pr
     /** The highest port. */
     public static final int MAX = 65_535;
 
-    /** Where QEMU and passt listen for ports that the node relays. Internal: not part of the supported API. */
+    /** Where QEMU and passt listen for ports that the node relays. */
     public static final String RELAY_ADDRESS = "127.83.68.1";
 
     /** All addresses of a host. */

@@ -4,8 +4,6 @@ import java.util.concurrent.TimeUnit;
 
 /**
  * Holds the connections to a VM's relayed ports while the VM sleeps, and counts them while it runs. Thread-safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class PortGate {
     private static final long HOLD_NS = TimeUnit.MINUTES.toNanos(10);

@@ -24,8 +24,6 @@ import org.slf4j.LoggerFactory;
 /**
  * Listens on published ports in place of QEMU or passt, which exit when their VM sleeps. Their next processes listen on
  * inner ports at {@link PortForward#RELAY_ADDRESS}, so a published port stays open until its VM stops. Thread-safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class PortRelays {
     private static final Logger LOG = LoggerFactory.getLogger(PortRelays.class);

@@ -2,7 +2,7 @@ package dev.stardust.vm.overlay;
 
 import java.io.IOException;
 
-/** Finds or removes the router of a host on this machine from outside its node. Internal: not part of the supported API. */
+/** Finds or removes the router of a host on this machine from outside its node. */
 public final class Routers {
     private Routers() {}
 

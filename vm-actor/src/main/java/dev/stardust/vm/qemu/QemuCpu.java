@@ -19,11 +19,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/**
- * Finds the features of QEMU's model of the host's CPU, and limits a guest to some of them.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Finds the features of QEMU's model of the host's CPU, and limits a guest to some of them. */
 @RunsIn(BOTH)
 public final class QemuCpu {
     static final String HOST_MODEL = "host,migratable=on";

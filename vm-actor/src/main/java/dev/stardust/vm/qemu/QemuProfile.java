@@ -8,7 +8,7 @@ import dev.stardust.vm.process.RunsIn;
 import java.util.EnumSet;
 import java.util.Set;
 
-/** QEMU, with any accelerator. Internal: not part of the supported API. */
+/** QEMU, with any accelerator. */
 @RunsIn(BOTH)
 public enum QemuProfile implements DriverProfile {
     INSTANCE;

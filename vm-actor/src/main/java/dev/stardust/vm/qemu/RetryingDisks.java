@@ -17,7 +17,7 @@ import java.util.concurrent.TimeUnit;
  * therefore fail with ENOSPC. Because {@code werror} and {@code rerror} are {@code enospc}, QEMU then pauses the guest,
  * keeps the request, and retries it on resume. The request is also part of a saved state.
  *
- * <p>Containers use it too. Internal: not part of the supported API.
+ * <p>Containers use it too.
  */
 public final class RetryingDisks {
 

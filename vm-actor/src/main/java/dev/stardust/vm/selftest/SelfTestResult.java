@@ -3,8 +3,6 @@ package dev.stardust.vm.selftest;
 /**
  * The state of a host's self-test, for users.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param log the end of the test's output, unless it passed
  */
 public record SelfTestResult(State state, String detail, String log) {

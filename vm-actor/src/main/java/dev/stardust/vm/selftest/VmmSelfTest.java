@@ -29,8 +29,6 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Runs the self-test in the background until {@link SelfTestState} has a verdict, and stores that verdict. Thread-safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class VmmSelfTest implements AutoCloseable {
     /** The time for one attempt. Zero turns the test off. */

@@ -16,8 +16,6 @@ import org.slf4j.LoggerFactory;
 /**
  * The saved memory whose chunks an incremental snapshot reuses. The new manifest does not refer to the parent's.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param maxPages how many single pages the snapshot may store
  */
 public record ParentMemory(String id, PatchedManifest manifest, long maxPages) {

@@ -6,8 +6,6 @@ import java.util.function.Supplier;
 /**
  * Decides when a running VM is snapshotted, and what runs before and after its pause.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param line the snapshot starts when the guest prints this line or {@code ready} completes; null to wait only for
  *     {@code ready}
  * @param beforePause runs just before the pause, which waits for it

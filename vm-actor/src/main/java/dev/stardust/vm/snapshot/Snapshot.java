@@ -9,8 +9,6 @@ import java.util.stream.Stream;
 /**
  * A snapshot whose chunks are stored.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param spec the VM's spec with the saved disks, volumes, memory and device state
  * @param storedBytes bytes that were new to the chunk store
  * @param pausedUs how long the guest was paused, in microseconds

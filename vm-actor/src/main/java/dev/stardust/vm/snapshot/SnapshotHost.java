@@ -6,11 +6,7 @@ import java.nio.file.Path;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 
-/**
- * The facts about a host's VMs that the {@link Snapshotter} needs.
- *
- * <p>Internal: not part of the supported API.
- */
+/** The facts about a host's VMs that the {@link Snapshotter} needs. */
 public interface SnapshotHost {
     /** Returns the spec with the network addresses and the hypervisor that this host assigned. */
     ResolvedSpec assigned(ResolvedSpec vm);

@@ -38,8 +38,6 @@ import org.slf4j.LoggerFactory;
  * Saves VMs to the cluster's chunk store. While the guest is paused, its worker writes out the RAM and
  * freezes the disks. Both are turned into chunks after the guest has resumed. The caller starts a VM's next
  * snapshot only when the previous one has {@link #finished}.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class Snapshotter {
     private static final Logger LOG = LoggerFactory.getLogger(Snapshotter.class);

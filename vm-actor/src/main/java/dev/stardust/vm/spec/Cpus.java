@@ -35,12 +35,12 @@ public record Cpus(int count, CpuTemplate template, @JsonInclude(JsonInclude.Inc
         this(count, template, null);
     }
 
-    /** Returns the parsed {@link #features}. Internal: not part of the supported API. */
+    /** Returns the parsed {@link #features}. */
     public Optional<CpuFeatureSet> featureSet() {
         return Optional.ofNullable(features).map(CpuFeatureSet::parse);
     }
 
-    /** Returns the part that a user chooses. Internal: not part of the supported API. */
+    /** Returns the part that a user chooses. */
     public Cpus asWanted() {
         return new Cpus(count, template);
     }

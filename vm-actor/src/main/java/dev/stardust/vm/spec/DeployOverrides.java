@@ -44,7 +44,6 @@ public record DeployOverrides(
         this(name, ports, null);
     }
 
-    /** Internal: not part of the supported API. */
     public DeployOverrides withNetwork(String other) {
         return new DeployOverrides(name, ports, other, cloned);
     }

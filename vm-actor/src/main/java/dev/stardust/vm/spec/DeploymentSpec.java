@@ -61,7 +61,7 @@ public record DeploymentSpec(
         return parse(fileName, text, counts, DeployOverrides.NONE);
     }
 
-    /** Parses a file with the options of a deploy. Internal: not part of the supported API. */
+    /** Parses a file with the options of a deploy. */
     public static DeploymentSpec parse(
             String fileName, String text, Map<String, Integer> counts, DeployOverrides overrides) {
         FieldReader.Errors errors = new FieldReader.Errors(fileName, null);
@@ -180,7 +180,7 @@ public record DeploymentSpec(
     }
 
     /**
-     * Validates a file that was translated from another format. Internal: not part of the supported API.
+     * Validates a file that was translated from another format.
      *
      * @throws SpecException with the positions of the document's nodes
      */

@@ -161,7 +161,7 @@ public record Extras(
         return !volumes.isEmpty() || !folders.isEmpty() || !shares.isEmpty();
     }
 
-    /** Returns the mount points of all volumes and host directories. Internal: not part of the supported API. */
+    /** Returns the mount points of all volumes and host directories. */
     public List<String> mountPoints() {
         return Stream.of(
                         volumes.stream().map(VolumeMount::path),
@@ -171,7 +171,7 @@ public record Extras(
                 .toList();
     }
 
-    /** Whether the VM mounts or serves a shared volume. Internal: not part of the supported API. */
+    /** Whether the VM mounts or serves a shared volume. */
     public boolean usesNfs() {
         return fileServer || !shares.isEmpty();
     }
@@ -275,7 +275,7 @@ public record Extras(
                 .log(log);
     }
 
-    /** Creates and copies this record. Internal: not part of the supported API. */
+    /** Creates and copies this record. */
     public static final class Builder {
         private Map<String, JsonNode> devices = Map.of();
         private List<VolumeMount> volumes;
@@ -369,7 +369,6 @@ public record Extras(
         }
     }
 
-    /** Internal: not part of the supported API. */
     public Extras withShares(List<SharedMount> others) {
         return toBuilder().shares(others).build();
     }

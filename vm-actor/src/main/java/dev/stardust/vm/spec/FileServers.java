@@ -13,7 +13,7 @@ import java.util.TreeMap;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** Adds a VM for each shared volume of a deployment file. That VM alone mounts the volume's disk, and exports it with NFS. Internal: not part of the supported API. */
+/** Adds a VM for each shared volume of a deployment file. That VM alone mounts the volume's disk, and exports it with NFS. */
 public final class FileServers {
     /** An empty root disk, which nodes create on first use. */
     public static final String IMAGE = "stardust-file-server";

@@ -7,7 +7,7 @@ import java.util.OptionalInt;
 import java.util.regex.Pattern;
 
 /**
- * When a guest's garbage is collected automatically. Internal: not part of the supported API.
+ * When a guest's garbage is collected automatically.
  *
  * @param idleS how long the guest must be idle before a collection; 0 for never
  * @param before the operations that start with a collection: {@link #SNAPSHOT}, {@link #PACK} or {@link #MIGRATION}

@@ -48,7 +48,7 @@ public record GuestSetup(
         this(hostname, hosts, dns, tmpfs, readOnly, stopSignal, stopTimeoutS, null, null);
     }
 
-    /** Whether a container has its own value of a sysctl, and can set it. Internal: not part of the supported API. */
+    /** Whether a container has its own value of a sysctl, and can set it. */
     public static boolean isOfContainer(String sysctl) {
         return sysctl.matches("net[./].*");
     }

@@ -12,8 +12,6 @@ import java.util.TreeMap;
  * The machine that a host built when a VM booted, with the changes since. It travels with the VM's memory through
  * snapshots and migrations, and the next boot replaces it.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param bootCpus the vCPUs at boot
  * @param bootMemoryMib the RAM that cannot be unplugged. If the VM has less memory, the balloon holds the difference
  * @param offlineCpus vCPUs that are present, but do not count because the guest has taken them offline

@@ -27,10 +27,7 @@ public enum Hypervisor {
         return name().toLowerCase(Locale.ROOT);
     }
 
-    /**
-     * Returns the driver's profile. {@link #AUTO} counts as QEMU, which runs on every host. Internal: not part of the supported
-     * API.
-     */
+    /** Returns the driver's profile. {@link #AUTO} counts as QEMU, which runs on every host. */
     public DriverProfile driver() {
         return switch (this) {
             case KVM -> KvmProfile.INSTANCE;
@@ -39,12 +36,12 @@ public enum Hypervisor {
         };
     }
 
-    /** Returns whether the guests share the host's kernel, and so its file locks. Internal: not part of the supported API. */
+    /** Returns whether the guests share the host's kernel, and so its file locks. */
     public boolean sharesHostLocks() {
         return !driver().has(Capability.BOOTS_KERNEL);
     }
 
-    /** Returns whether the hypervisor is known and has the capability. Internal: not part of the supported API. */
+    /** Returns whether the hypervisor is known and has the capability. */
     public boolean has(Capability capability) {
         return this != AUTO && driver().has(capability);
     }

@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 
-/** Applies an image's {@code HEALTHCHECK} and {@code VOLUME} to a VM that asks for them. Internal: not part of the supported API. */
+/** Applies an image's {@code HEALTHCHECK} and {@code VOLUME} to a VM that asks for them. */
 public final class ImageDeclarations {
     private static final int DOCKER_SECONDS = 30;
     private static final int DOCKER_FAILURES = 3;

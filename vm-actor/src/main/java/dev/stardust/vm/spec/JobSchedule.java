@@ -14,7 +14,7 @@ import java.util.Optional;
 import java.util.regex.Pattern;
 
 /**
- * When a job runs. Internal: not part of the supported API.
+ * When a job runs.
  *
  * @param cron the five fields of a crontab line
  * @param timeZone the zone in which they apply, such as Europe/Berlin

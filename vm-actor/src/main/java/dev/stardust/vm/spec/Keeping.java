@@ -49,7 +49,7 @@ public record Keeping(
     }
 
     /**
-     * Returns the options for a running VM of a deployment's snapshot. Internal: not part of the supported API.
+     * Returns the options for a running VM of a deployment's snapshot.
      *
      * @param parent null to save only the disks
      */

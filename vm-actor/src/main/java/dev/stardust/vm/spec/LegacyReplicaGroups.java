@@ -1,6 +1,6 @@
 package dev.stardust.vm.spec;
 
-/** Supplies the replica group that Stardust 0.3 and earlier did not record. Internal: not part of the supported API. */
+/** Supplies the replica group that Stardust 0.3 and earlier did not record. */
 public final class LegacyReplicaGroups {
     private LegacyReplicaGroups() {}
 

@@ -3,7 +3,7 @@ package dev.stardust.vm.spec;
 import dev.stardust.hypervisor.platform.SerialLog;
 
 /**
- * What happens to a VM's output. Internal: not part of the supported API.
+ * What happens to a VM's output.
  *
  * @param sizeMib the size at which the log loses its older half
  * @param journal whether each line also goes to the host's journal

@@ -2,9 +2,7 @@ package dev.stardust.vm.spec;
 
 import java.util.List;
 
-/**
- * A parsed YAML or JSON value with its position in the file, for error messages. Internal: not part of the supported API.
- */
+/** A parsed YAML or JSON value with its position in the file, for error messages. */
 public sealed interface Node {
     Position at();
 

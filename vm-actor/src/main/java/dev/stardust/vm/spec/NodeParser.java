@@ -17,7 +17,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Parses YAML, or JSON if the file name ends in {@code .json}, into a {@link Node} tree. It accepts a single document. Internal: not part of the supported API.
+ * Parses YAML, or JSON if the file name ends in {@code .json}, into a {@link Node} tree. It accepts a single document.
  */
 public final class NodeParser {
     static final int MAX_CHARACTERS = 1 << 20;

@@ -7,8 +7,6 @@ import dev.stardust.vm.process.RunsIn;
 /**
  * The persistent memory of a VM: memory in addition to its RAM, whose content survives a reboot.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param sizeMib the part that is always available to regions
  * @param maxMib the limit of all regions together
  * @param reserveMib the memory that the host sets aside for growth. The balloon adds to it

@@ -4,7 +4,7 @@ import java.util.List;
 import java.util.regex.Pattern;
 
 /**
- * A limit of setrlimit(2) for a guest's commands. Internal: not part of the supported API.
+ * A limit of setrlimit(2) for a guest's commands.
  *
  * @param soft -1 for unlimited, like {@code hard}
  */

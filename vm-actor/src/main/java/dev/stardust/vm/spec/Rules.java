@@ -112,7 +112,7 @@ public record Rules(
                 null, null, null, null, null);
     }
 
-    /** Whether the VM has that role in its deployment. Internal: not part of the supported API. */
+    /** Whether the VM has that role in its deployment. */
     public boolean has(Startup.Role role) {
         return startup != null && startup.role() == role;
     }
@@ -252,7 +252,7 @@ public record Rules(
                 .keepsDisk(keepsDisk);
     }
 
-    /** Creates and copies this record. Internal: not part of the supported API. */
+    /** Creates and copies this record. */
     public static final class Builder {
         private Restart restart = Restart.NEVER;
         private int tries;

@@ -6,7 +6,7 @@ import java.util.regex.Pattern;
 
 /**
  * One use of a cluster secret by a VM: a file in {@code /run/secrets}, a file or directory at any path, or else a variable's
- * value or an argument. Internal: not part of the supported API.
+ * value or an argument.
  *
  * @param secret the secret's name
  * @param version the version of its value; null until the VM is resolved, unless the deployment file names one

@@ -12,8 +12,6 @@ import java.util.stream.Stream;
 /**
  * A VM's hotplug limits and topology, as the user chose them. Unlike {@link Hardware}, they outlast a boot.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param maxCpus the most vCPUs that the VM can have without a restart; 0 for the default
  * @param maxMemoryMib the same limit for memory; 0 for the default
  * @param sockets the number of CPU sockets, each of which is a NUMA node
@@ -121,7 +119,7 @@ public record Shape(
                 .detached(detached);
     }
 
-    /** Creates and copies this record. Internal: not part of the supported API. */
+    /** Creates and copies this record. */
     public static final class Builder {
         private int maxCpus;
         private int maxMemoryMib;

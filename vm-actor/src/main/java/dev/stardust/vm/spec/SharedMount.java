@@ -3,7 +3,7 @@ package dev.stardust.vm.spec;
 import com.fasterxml.jackson.annotation.JsonInclude;
 
 /**
- * The mount of a volume that several VMs use at once, through the VM that serves it. Internal: not part of the supported API.
+ * The mount of a volume that several VMs use at once, through the VM that serves it.
  *
  * @param server the name of the volume's file server
  * @param subpath a directory in the volume to mount instead of its root, or null

@@ -20,10 +20,7 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/**
- * Sorts the entries of a deployment into stages, so that each entry comes after those that it depends on. Internal: not
- * part of the supported API.
- */
+/** Sorts the entries of a deployment into stages, so that each entry comes after those that it depends on. */
 public final class StartOrder {
     private static final BinaryOperator<Startup.Condition> STRONGER = BinaryOperator.maxBy(Comparator.naturalOrder());
 

@@ -6,7 +6,7 @@ import java.util.TreeMap;
 import java.util.regex.Pattern;
 
 /**
- * A VM's place in the order of its deployment. Internal: not part of the supported API.
+ * A VM's place in the order of its deployment.
  *
  * @param entry the name of the VM's entry in the deployment file
  * @param dependsOn the state that each other entry must reach before this VM starts

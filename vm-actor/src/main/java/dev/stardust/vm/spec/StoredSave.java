@@ -7,8 +7,6 @@ import dev.stardust.vm.process.RunsIn;
 /**
  * A save of persistent memory in the chunk store: part of a snapshot, a checkpoint or a replica.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param manifest the manifest of the encrypted save file; null only for {@link #EMPTY}
  * @param key the key of that file, wrapped by the cluster key with the manifest as its context
  * @param sequence the sequence number of the oldest acceptable save in the file

@@ -2,10 +2,7 @@ package dev.stardust.vm.spec;
 
 import dev.stardust.hypervisor.memory.MemoryLayout;
 
-/**
- * The limits on a VM's size and devices, which hold at its creation and for later changes. Internal: not part of the
- * supported API.
- */
+/** The limits on a VM's size and devices, which hold at its creation and for later changes. */
 public final class VmLimits {
     public static final int MAX_CPUS = VmFields.MOST_CPUS;
     public static final int MAX_SOCKETS = 4;

@@ -49,7 +49,7 @@ public record VmSpec(
         labels = Collections.unmodifiableMap(new LinkedHashMap<>(labels));
     }
 
-    /** Whether a deployment file could have set these labels. Internal: not part of the supported API. */
+    /** Whether a deployment file could have set these labels. */
     public static boolean areValidLabels(Map<String, String> labels) {
         return labels.size() <= VmFields.MAX_LABELS
                 && labels.keySet().stream().allMatch(VmFields.LABEL_KEY.asMatchPredicate())
@@ -61,14 +61,14 @@ public record VmSpec(
         return toBuilder().cpus(other).build();
     }
 
-    /** Returns a copy with another workload. Internal: not part of the supported API. */
+    /** Returns a copy with another workload. */
     public VmSpec with(Workload other) {
         return toBuilder().workload(other).build();
     }
 
     /**
      * Returns a VM with these settings that runs once beside this one. It takes no traffic, and has no policies and no state of its
-     * own. Internal: not part of the supported API.
+     * own.
      *
      * @param changes the command, variables, user and working directory that replace this VM's
      */

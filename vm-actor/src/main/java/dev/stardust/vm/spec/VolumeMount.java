@@ -174,7 +174,7 @@ public record VolumeMount(
         return shortened(name, MAX_NAME);
     }
 
-    /** Like {@link #shortened(String)}, with another limit. Internal: not part of the supported API. */
+    /** Like {@link #shortened(String)}, with another limit. */
     public static String shortened(String name, int maxLength) {
         return shortened(name, maxLength, Sha256::of);
     }
@@ -184,7 +184,7 @@ public record VolumeMount(
         return name.length() <= maxLength ? name : name.substring(0, maxLength - end.length()) + end;
     }
 
-    /** Returns the name of a volume that belongs to a path of a VM. Internal: not part of the supported API. */
+    /** Returns the name of a volume that belongs to a path of a VM. */
     public static String nameFor(String vm, String path) {
         String words = path.substring(1).replace('/', '-');
         String plain = words.toLowerCase(Locale.ROOT).replaceAll("[^a-z0-9_.-]", "_");
@@ -192,18 +192,18 @@ public record VolumeMount(
         return shortened(vm + "." + plain + (ambiguous ? "-" + Sha256.of(path).substring(0, SHORT_DIGITS) : ""));
     }
 
-    /** Returns the same mount of another volume. Internal: not part of the supported API. */
+    /** Returns the same mount of another volume. */
     public VolumeMount named(String other) {
         return new VolumeMount(other, path, readOnly, sizeMib, content, was, replicated, dedup, populate);
     }
 
-    /** Returns the mount of a copy of the volume, which the guest still knows by its first name. Internal: not part of the supported API. */
+    /** Returns the mount of a copy of the volume, which the guest still knows by its first name. */
     public VolumeMount renamed(String other) {
         return new VolumeMount(
                 other, path, readOnly, sizeMib, content, was == null ? name : was, replicated, dedup, populate);
     }
 
-    /** Returns a copy whose flushed writes are stored on other hosts. Internal: not part of the supported API. */
+    /** Returns a copy whose flushed writes are stored on other hosts. */
     public VolumeMount withReplicas() {
         return new VolumeMount(name, path, readOnly, sizeMib, content, was, true, dedup, populate);
     }

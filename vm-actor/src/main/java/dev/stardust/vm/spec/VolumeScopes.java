@@ -3,7 +3,7 @@ package dev.stardust.vm.spec;
 import java.util.Set;
 
 /**
- * The volumes of a deployment file that are not named volumes of its deployment. Internal: not part of the supported API.
+ * The volumes of a deployment file that are not named volumes of its deployment.
  *
  * @param external the volumes that have {@code prefix: false}, and so may belong to any deployment
  * @param anonymous the anonymous volumes of a Compose project, without those that images declare

@@ -117,12 +117,12 @@ public record Workload(
         return toBuilder().secrets(others).build();
     }
 
-    /** Returns the uses of the cluster's secrets, never null. Internal: not part of the supported API. */
+    /** Returns the uses of the cluster's secrets, never null. */
     public List<SecretUse> secretUses() {
         return stored == null ? List.of() : stored;
     }
 
-    /** Returns a copy with other versions of the cluster's secrets. Internal: not part of the supported API. */
+    /** Returns a copy with other versions of the cluster's secrets. */
     public Workload withVersions(Function<SecretUse, String> version) {
         return toBuilder()
                 .stored(secretUses().stream()
@@ -163,7 +163,7 @@ public record Workload(
                 .stored(stored);
     }
 
-    /** Creates and copies this record. Internal: not part of the supported API. */
+    /** Creates and copies this record. */
     public static final class Builder {
         private List<String> command = List.of();
         private Map<String, String> variables = Map.of();

@@ -24,8 +24,6 @@ import org.slf4j.LoggerFactory;
 /**
  * Looks up, adds and evicts the cached boots in the cluster state. Each is stored under its {@link BootKey}.
  * Thread-safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class BootCache {
     private static final Logger LOG = LoggerFactory.getLogger(BootCache.class);

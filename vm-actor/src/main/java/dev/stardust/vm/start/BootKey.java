@@ -24,8 +24,6 @@ import java.util.TreeMap;
 
 /**
  * Computes the cache keys of cached boots. A key is a hash of everything that a Linux guest has seen when it is saved.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class BootKey {
     /** Increase this whenever the same spec starts to produce a different machine. */

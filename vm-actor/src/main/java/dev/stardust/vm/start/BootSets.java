@@ -24,8 +24,6 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Loads the boot set of a disk into the memory tier before a VM starts, and pins it there while VMs use the disk.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class BootSets implements DiskCache {
     private static final Logger LOG = LoggerFactory.getLogger(BootSets.class);

@@ -22,11 +22,7 @@ import org.agrona.BitUtil;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * Decides which VMs map their image layers, and prepares their DAX windows. Thread-safe; methods block.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Decides which VMs map their image layers, and prepares their DAX windows. Thread-safe; methods block. */
 public final class DaxWindows implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(DaxWindows.class);
     private static final long GIB = 1L << 30;

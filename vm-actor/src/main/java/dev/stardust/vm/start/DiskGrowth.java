@@ -20,8 +20,6 @@ import java.util.concurrent.CompletionException;
 /**
  * Grows the disks of running VMs. A disk ends up as after a {@link DiskRebase} at boot: it is extended in place if
  * possible, and otherwise the worker copies the blocks that differ from the larger manifest into a new layer. Methods block.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class DiskGrowth {
 

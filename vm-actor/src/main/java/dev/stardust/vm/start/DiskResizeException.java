@@ -8,8 +8,6 @@ import java.util.List;
 /**
  * Thrown when a VM's disk cannot be resized, that is, rebased onto the manifest in its spec. The disk keeps its size
  * and its data.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class DiskResizeException extends IOException {
     private static final long serialVersionUID = 1L;

@@ -16,8 +16,6 @@ import java.util.function.Function;
 /**
  * Checks that the published ports of a VM are free before the VM starts. A VM that QEMU restores or that migrates gets
  * its ports only after it has resumed, so without this check it would run without them.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class FreePorts {
     private FreePorts() {}

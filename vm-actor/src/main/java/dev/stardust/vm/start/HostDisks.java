@@ -39,11 +39,7 @@ import java.util.Optional;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/**
- * Prepares the disks of this host's VMs as files that their worker processes serve to the guests.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Prepares the disks of this host's VMs as files that their worker processes serve to the guests. */
 public final class HostDisks {
 
     private final ChunkTier chunks;

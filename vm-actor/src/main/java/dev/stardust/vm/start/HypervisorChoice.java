@@ -21,8 +21,6 @@ import java.util.function.Function;
 /**
  * Chooses the hypervisor for each VM among those that this host can use.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param kvm which guests the host's KVM can run
  * @param qemu whether QEMU is available, and with which accelerator
  * @param overrides returns the choice for a VM's name, or null for this one; see {@link HypervisorHistory}

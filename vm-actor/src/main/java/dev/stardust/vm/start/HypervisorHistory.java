@@ -28,8 +28,6 @@ import org.slf4j.LoggerFactory;
  * because its KVM probe timed out, and when the VMM fails its self-test.
  * The choice of a hypervisor depends only on the VM and on the probes, so it is enough
  * to store the results of the probes under which a guest started. Thread-safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class HypervisorHistory {
     private static final Logger LOG = LoggerFactory.getLogger(HypervisorHistory.class);

@@ -10,8 +10,6 @@ import dev.stardust.vm.spec.FastBoot;
 /**
  * Builds the kernel command line of a Linux guest that boots from an image. The guest agent's parameters are described
  * in docs/internals/formats-agent.md.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class KernelCommandLine {
 

@@ -19,8 +19,6 @@ import org.slf4j.LoggerFactory;
 /**
  * Lazy loading of saved memory: lets restored VMs run while their memory is still being fetched from other hosts.
  * Thread-safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class LazyMemoryLoader implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(LazyMemoryLoader.class);

@@ -36,11 +36,7 @@ import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BooleanSupplier;
 
-/**
- * Runs a VM's hooks, and builds the request that creates its machine. Thread-safe; methods block.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Runs a VM's hooks, and builds the request that creates its machine. Thread-safe; methods block. */
 public final class MachineRequests {
     private final VmDirectories directories;
     private final BootFiles bootFiles;

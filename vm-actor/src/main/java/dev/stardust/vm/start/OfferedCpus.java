@@ -21,8 +21,6 @@ import org.slf4j.LoggerFactory;
 /**
  * The CPU features that this host's hypervisors offer, and the choice of a guest's features among them.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param sets one set for each hypervisor; empty if they are unknown
  */
 public record OfferedCpus(List<CpuFeatureSet> sets) {

@@ -10,8 +10,6 @@ import java.util.function.Supplier;
 /**
  * A VM that is to run on this host.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param epoch the epoch of its placement on this host
  * @param permit asks the cluster whether the VM may run here
  * @param fillMemory restores the persistent memory of the new machine; null if the VM has none

@@ -22,8 +22,6 @@ import java.util.BitSet;
  * The RAM of a VM that migrates here by post-copy: a lazily loaded file in the VM's directory. The worker writes the
  * pages that arrive before the pause, and lists the others. The node then fetches those, while the guest runs. Once the
  * file is complete, it is like that of a VM that has woken. Not thread-safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class PostCopyMemory implements AutoCloseable {
     private final Path directory;

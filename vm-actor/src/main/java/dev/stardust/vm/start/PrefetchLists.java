@@ -42,8 +42,6 @@ import org.slf4j.LoggerFactory;
  * Records which parts of a disk or saved memory a starting VM reads first. The first
  * start in the cluster is recorded and the list is saved in the chunk store. Other hosts then fetch those parts first.
  * This is only an optimization, so no start waits for it. Thread-safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class PrefetchLists {
     private static final Logger LOG = LoggerFactory.getLogger(PrefetchLists.class);

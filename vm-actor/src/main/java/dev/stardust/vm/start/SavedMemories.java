@@ -31,8 +31,6 @@ import java.util.concurrent.CompletionStage;
 /**
  * Fetches the saved memory and device state that VMs resume from. Each saved memory is cached as one file, which all
  * its clones on this host map.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class SavedMemories {
     private static final String SUFFIX = ".mem";

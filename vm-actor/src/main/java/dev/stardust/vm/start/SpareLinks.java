@@ -11,8 +11,6 @@ import java.util.concurrent.ConcurrentHashMap;
 /**
  * Manages the symbolic links from a spare guest's former directory to the directory of the VM that took it over. The
  * worker still uses the old path. Thread-safe; methods block.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class SpareLinks {
     private final Path vms;

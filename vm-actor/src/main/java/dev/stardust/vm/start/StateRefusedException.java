@@ -2,11 +2,7 @@ package dev.stardust.vm.start;
 
 import dev.stardust.cluster.protocol.Causes;
 
-/**
- * Thrown when a machine on this host cannot load a saved state. The VM can still boot from its disks.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Thrown when a machine on this host cannot load a saved state. The VM can still boot from its disks. */
 public final class StateRefusedException extends RuntimeException {
     private static final long serialVersionUID = 1;
 

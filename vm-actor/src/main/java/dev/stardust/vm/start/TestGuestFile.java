@@ -7,11 +7,7 @@ import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 
-/**
- * Extracts the built-in test guest, a tiny kernel on the class path, to a file that a VM can boot.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Extracts the built-in test guest, a tiny kernel on the class path, to a file that a VM can boot. */
 public final class TestGuestFile {
     private static final String RESOURCE = "/dev/stardust/hypervisor/guest/test-guest.elf";
 

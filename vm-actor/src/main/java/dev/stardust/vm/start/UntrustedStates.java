@@ -8,8 +8,6 @@ import java.io.IOException;
 /**
  * Keeps the machine state of untrusted bundles away from unconfined processes. A hypervisor checks a saved state less
  * strictly than a guest's requests.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class UntrustedStates {
     private UntrustedStates() {}

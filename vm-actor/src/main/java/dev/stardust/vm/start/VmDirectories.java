@@ -5,8 +5,6 @@ import java.nio.file.Path;
 /**
  * Locates the directories in which the worker processes keep the files of each VM.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param root the parent of those directories
  */
 public record VmDirectories(Path root) {

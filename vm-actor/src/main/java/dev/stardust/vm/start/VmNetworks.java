@@ -24,11 +24,7 @@ import java.util.Optional;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/**
- * Creates the network interfaces that a VM's spec requests, and reports the addresses that they were given.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Creates the network interfaces that a VM's spec requests, and reports the addresses that they were given. */
 public final class VmNetworks {
     private final HostNetwork network;
     private final BlockingTasks waiting = new BlockingTasks(Background.shared().executor("cluster-network"));

@@ -41,8 +41,6 @@ import org.slf4j.LoggerFactory;
  * Moves a running VM to a new dedicated worker, because the confinement of a process cannot change. The old worker
  * saves the machine to a {@link MoveJournal} and releases its disks, taps and sockets. The new worker then continues
  * from the journal. Methods block.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class WorkerMove {
     private static final Logger LOG = LoggerFactory.getLogger(WorkerMove.class);

@@ -7,10 +7,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.concurrent.atomic.AtomicLong;
 
-/**
- * A chunk sink that counts how many new bytes the wrapped sink has stored, and reports all bytes as progress.
- * Internal: not part of the supported API.
- */
+/** A chunk sink that counts how many new bytes the wrapped sink has stored, and reports all bytes as progress. */
 public final class CountingSink implements ChunkSink {
     private final ChunkSink sink;
     private final AtomicLong storedBytes = new AtomicLong();

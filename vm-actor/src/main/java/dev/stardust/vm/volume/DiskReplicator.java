@@ -33,7 +33,7 @@ import java.util.function.Function;
 /**
  * Starts the replication of the VMs' own disks. While the cluster has hosts without mirrors, it uses the {@link
  * VolumeReplicator}: each start of a VM rewrites its replicas from the local disks, and only a failover reads them.
- * Thread-safe; methods block unless they return a stage. Internal: not part of the supported API.
+ * Thread-safe; methods block unless they return a stage.
  *
  * @param outboxes returns the outbox of a disk, given the VM and the disk's number
  * @param store stores the disks of a stopped VM as chunks, and returns its spec with their manifests

@@ -11,8 +11,6 @@ import org.slf4j.LoggerFactory;
 /**
  * Background work on a disk, which a command can cancel between two steps. Once it is closed, its methods throw a {@link
  * CancellationException}. Thread-safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class DiskTask implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(DiskTask.class);

@@ -10,7 +10,7 @@ import java.util.stream.Stream;
 
 /**
  * Lists the tasks that store a host's VMs and volumes as chunks, so that their requesters can follow and cancel them.
- * Thread-safe. Internal: not part of the supported API.
+ * Thread-safe.
  */
 public final class HostTasks {
     /** A VM or a volume. */

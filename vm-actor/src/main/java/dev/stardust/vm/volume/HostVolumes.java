@@ -48,8 +48,6 @@ import org.slf4j.LoggerFactory;
  * Stores the named volumes of a host. The directory {@code volumes/NAME} holds an extent map of the volume's initial
  * content and a delta file with all writes since. Volumes are created, replaced and deleted atomically. Thread-safe;
  * methods block.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class HostVolumes {
     private static final Logger LOG = LoggerFactory.getLogger(HostVolumes.class);
@@ -162,7 +160,7 @@ public final class HostVolumes {
         mirrors = Optional.of(service);
     }
 
-    /** Holds the mirrors of a VM's disks and volumes; null if the host has no mirrors. Internal: not part of the supported API. */
+    /** Holds the mirrors of a VM's disks and volumes; null if the host has no mirrors. */
     public VmMirrors.Holds holdMirrors(ResolvedSpec vm) throws IOException {
         return mirrors.isEmpty() ? null : new VmMirrors(mirrors.get(), vm).hold();
     }

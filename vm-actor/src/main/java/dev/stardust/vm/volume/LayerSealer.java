@@ -18,11 +18,7 @@ import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.stream.Stream;
 
-/**
- * Turns the layers of a disk or volume that no longer change into chunks and a manifest. Methods block.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Turns the layers of a disk or volume that no longer change into chunks and a manifest. Methods block. */
 public final class LayerSealer {
     private static final int THREADS = 2;
 

@@ -9,7 +9,7 @@ import dev.stardust.vm.worker.WorkerException;
 import java.io.IOException;
 import java.util.concurrent.CompletionException;
 
-/** Asks a worker to apply a staged {@link DiskExtension}. Internal: not part of the supported API. */
+/** Asks a worker to apply a staged {@link DiskExtension}. */
 public final class LiveExtension {
 
     private LiveExtension() {}

@@ -11,7 +11,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** Acts on the mirrors of all disks and volumes of one VM. Methods block. Internal: not part of the supported API. */
+/** Acts on the mirrors of all disks and volumes of one VM. Methods block. */
 public record VmMirrors(HostMirrors mirrors, ResolvedSpec vm) {
     /** Several holds that are closed together. */
     public static final class Holds implements AutoCloseable {

@@ -12,11 +12,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.function.Supplier;
 
-/**
- * Creates, replaces, enlarges and snapshots the content of volumes that no VM writes to. Methods block.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Creates, replaces, enlarges and snapshots the content of volumes that no VM writes to. Methods block. */
 public final class VolumeContents {
     private final HostVolumes volumes;
     private final ChunkNode chunks;

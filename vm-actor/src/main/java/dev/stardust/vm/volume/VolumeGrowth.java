@@ -15,8 +15,6 @@ import java.util.Optional;
 /**
  * Enlarges volumes without copying their data. The standbys of a mirror follow when its primary next greets them. The
  * caller holds the volume. Methods block.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class VolumeGrowth {
     private final HostVolumes volumes;

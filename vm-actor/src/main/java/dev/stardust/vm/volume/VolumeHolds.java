@@ -9,8 +9,6 @@ import java.util.concurrent.CancellationException;
 /**
  * Gives commands priority over background work on volumes, which several VMs can share. A command takes a hold, which
  * cancels the volume's background task and keeps new ones out. Holds do not exclude each other. Thread-safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class VolumeHolds {
     private final Map<String, Integer> holds = new HashMap<>();

@@ -53,8 +53,6 @@ import org.slf4j.event.Level;
  * Starts the replication of volumes. While the cluster has hosts without mirrors, it also stores the writes that guests
  * flush in the cluster's chunk store, and records the latest batch in the cluster state. The cluster state accepts a
  * batch only from the VM's current host and epoch, which fences off a stale copy of the VM. Thread-safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class VolumeReplicator implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(VolumeReplicator.class);

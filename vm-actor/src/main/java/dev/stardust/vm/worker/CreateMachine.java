@@ -67,10 +67,10 @@ public record CreateMachine(
     /** The name of the base of a VM that has slept, in the same directory. */
     public static final String WOKEN_MEMORY = "woken.mem";
 
-    /** The name of the base of a VM that has migrated here by post-copy. Internal: not part of the supported API. */
+    /** The name of the base of a VM that has migrated here by post-copy. */
     public static final String POST_COPY_MEMORY = WOKEN_MEMORY + ArrivingFile.END;
 
-    /** The name of the bitmap of its pages that are still on the source. Internal: not part of the supported API. */
+    /** The name of the bitmap of its pages that are still on the source. */
     public static final String DEFERRED_PAGES = "memory.deferred";
 
     private static final Pattern NAME = Pattern.compile("[a-z0-9-]{1,40}");
@@ -234,7 +234,7 @@ public record CreateMachine(
                 .copiesBase(copiesBase);
     }
 
-    /** Creates and copies this record. Internal: not part of the supported API. */
+    /** Creates and copies this record. */
     public static final class Builder {
         private String vm;
         private long epoch;

@@ -24,7 +24,7 @@ import java.util.stream.Stream;
 /**
  * Replaces a VM's directory with another directory that then has the same files. Landlock rules follow a directory
  * rather than its name, so this gives a running worker access to the VM, or ends that access. No machine may use the
- * directory meanwhile. Internal: not part of the supported API.
+ * directory meanwhile.
  */
 @RunsIn(NODE)
 public final class DirectorySwap {

@@ -6,8 +6,6 @@ import dev.stardust.hypervisor.memory.DirtyBitmap;
 /**
  * A claim on a machine's only dirty page log. Snapshots keep the log running between them, and must notice when a
  * migration has used it in the meantime.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class DirtyLog implements AutoCloseable {
     private final LocalMachine machine;

@@ -20,8 +20,6 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Checks that the disk in a worker's event belongs to one of that worker's VMs. Thread-safe; no method blocks.
- *
- * <p>Internal: not part of the supported API.
  */
 @RunsIn(NODE)
 public final class DiskOwners implements AutoCloseable {

@@ -12,8 +12,6 @@ import java.util.List;
 /**
  * Starts a JVM that uses KVM in a worker's sandbox, but can open none of the node's data. Its main method calls {@code
  * WorkerRuntime.confineHelper}.
- *
- * <p>Internal: not part of the supported API.
  */
 @RunsIn(ProcessKind.NODE)
 public final class HelperProcess {

@@ -94,7 +94,7 @@ public final class HostedMachine {
         return disks;
     }
 
-    /** Finds a disk that the guest sees. Internal: not part of the supported API. */
+    /** Finds a disk that the guest sees. */
     public synchronized Optional<BlockBackend> attachedDisk(String serial) {
         int index = spec.disks().stream().map(DiskFiles::serial).toList().indexOf(serial);
         return index < 0
@@ -118,7 +118,7 @@ public final class HostedMachine {
         }
     }
 
-    /** Starts an empty dirty page log, and closes the previous one. Blocks. Internal: not part of the supported API. */
+    /** Starts an empty dirty page log, and closes the previous one. Blocks. */
     public DirtyLog claimDirtyLog() {
         synchronized (dirtyLogLock) {
             if (dirtyLog != null) {

@@ -6,11 +6,7 @@ import dev.stardust.hypervisor.machine.MachineLayout;
 import dev.stardust.vm.process.RunsIn;
 import java.util.List;
 
-/**
- * The worker operations that change a running machine. Each returns a {@link Status}.
- *
- * <p>Internal: not part of the supported API.
- */
+/** The worker operations that change a running machine. Each returns a {@link Status}. */
 @RunsIn(BOTH)
 public final class HotplugOps {
     /** Applies a {@link Change}. */

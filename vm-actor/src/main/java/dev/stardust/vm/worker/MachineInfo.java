@@ -14,7 +14,7 @@ import dev.stardust.vm.process.RunsIn;
  */
 @RunsIn(BOTH)
 public record MachineInfo(String vm, long epoch, String tag, MachineStatus.Phase phase, String reason) {
-    /** Returns why the machine has ended or failed. Internal: not part of the supported API. */
+    /** Returns why the machine has ended or failed. */
     public EndCause cause() {
         return EndCause.decode(reason);
     }

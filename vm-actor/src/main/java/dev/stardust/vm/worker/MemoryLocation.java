@@ -8,8 +8,6 @@ import java.util.List;
 /**
  * Where a machine's memory is. The node requests it once, and then measures the memory without the worker.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param ranges the guest's memory in the worker's address space; empty if the machine has no guest RAM
  * @param child the pid of the process that runs the machine, or 0 if the worker does
  */

@@ -169,7 +169,7 @@ public final class RemoteMachine implements Machine {
 
     /**
      * Like {@link #request}, for an operation whose time grows with the VM's memory or disks. It times out only when the
-     * worker has moved no data for two minutes. Internal: not part of the supported API.
+     * worker has moved no data for two minutes.
      */
     public CompletionStage<JsonNode> requestLong(String op, Object args) {
         return requestLong(op, args, NO_TIMEOUT);
@@ -177,7 +177,7 @@ public final class RemoteMachine implements Machine {
 
     /**
      * Like {@link #requestLong}, while the guest is paused. The worker's other VMs could hide a stall, so it also times out
-     * once a slow disk would have written all of the host's memory. Internal: not part of the supported API.
+     * once a slow disk would have written all of the host's memory.
      */
     public CompletionStage<JsonNode> requestWhilePaused(String op, Object args) {
         return requestLong(op, args, MIN_HOLD_LIMIT.plusSeconds(HostFacts.memoryShareMib(SLOW_DISK_MIB_PER_S)));
@@ -201,21 +201,18 @@ public final class RemoteMachine implements Machine {
                                 + " s. Check the host's disks"));
     }
 
-    /** Returns a number that grows while long requests make progress. Internal: not part of the supported API. */
+    /** Returns a number that grows while long requests make progress. */
     public long progress() {
         return progress.get();
     }
 
-    /** Asks where the machine's memory is. Fails until the machine has run. Internal: not part of the supported API. */
+    /** Asks where the machine's memory is. Fails until the machine has run. */
     public CompletionStage<MemoryLocation> locateMemory() {
         return request(Protocol.LOCATE_MEMORY, Map.of(), Duration.ofSeconds(10))
                 .thenApply(reply -> WorkerCodec.fromTree(reply, MemoryLocation.class));
     }
 
-    /**
-     * Stops the vCPUs briefly. Completes when the guest has stopped, so that a further request extends the stop.
-     * Internal: not part of the supported API.
-     */
+    /** Stops the vCPUs briefly. Completes when the guest has stopped, so that a further request extends the stop. */
     public CompletionStage<?> throttle() {
         return request(Protocol.THROTTLE, Map.of(), Duration.ofSeconds(30));
     }

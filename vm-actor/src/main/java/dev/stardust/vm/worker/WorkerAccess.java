@@ -18,8 +18,6 @@ import java.util.stream.Collectors;
 /**
  * The parts of a worker's confinement that depend on its VM's devices.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param volumes whether each volume's directory is writable
  * @param connects whether the worker may connect to the sockets of other programs
  * @param userNetwork whether QEMU may open TCP connections

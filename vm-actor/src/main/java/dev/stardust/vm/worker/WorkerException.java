@@ -65,7 +65,7 @@ public final class WorkerException extends RuntimeException {
         return new WorkerException(Code.MACHINE, doing + ": " + Causes.text(cause), cause);
     }
 
-    /** Wraps a failure to create a machine or to load its state. Internal: not part of the supported API. */
+    /** Wraps a failure to create a machine or to load its state. */
     public static WorkerException ofMachine(String message, Throwable cause) {
         return new WorkerException(
                 MachineException.isIncompatibleCpu(cause) ? Code.INCOMPATIBLE_CPU : Code.MACHINE, message, cause);

@@ -16,12 +16,12 @@ public interface WorkerLauncher {
      */
     RunningWorker start(WorkerSettings settings, Path folder, WorkerUse use) throws IOException;
 
-    /** Finds the worker that an earlier node started in a directory. Internal: not part of the supported API. */
+    /** Finds the worker that an earlier node started in a directory. */
     default Optional<RunningWorker> find(Path folder) {
         return WorkerProcess.find(folder).map(process -> new WorkerChild(process, null));
     }
 
-    /** Returns the class path of new workers. Internal: not part of the supported API. */
+    /** Returns the class path of new workers. */
     default String classPath() {
         return System.getProperty("java.class.path");
     }

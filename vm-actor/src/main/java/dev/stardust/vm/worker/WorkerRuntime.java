@@ -77,7 +77,7 @@ public final class WorkerRuntime {
         }
     }
 
-    /** Installs a KVM worker's system call filter in a {@code HelperProcess}. Internal: not part of the supported API. */
+    /** Installs a KVM worker's system call filter in a {@code HelperProcess}. */
     public static void confineHelper() {
         if (System.getProperty(Protocol.CONFINED) != null) {
             WorkerSyscalls.filter(false).install();

@@ -17,8 +17,6 @@ import java.util.stream.Stream;
 /**
  * Replaces the worker behind a VM's {@link RemoteMachine}. From {@link #hold} until {@link #close}, other requests to
  * the machine wait, and its events are not reported. Methods block.
- *
- * <p>Internal: not part of the supported API.
  */
 @RunsIn(NODE)
 public final class WorkerSwitch implements AutoCloseable {

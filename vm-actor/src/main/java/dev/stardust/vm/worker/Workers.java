@@ -98,9 +98,7 @@ public final class Workers implements AutoCloseable {
         return create(spec, strict, "", permit);
     }
 
-    /**
-     * Creates a machine that shares a worker only with VMs of the same group. Internal: not part of the supported API.
-     */
+    /** Creates a machine that shares a worker only with VMs of the same group. */
     public CompletionStage<RemoteMachine> create(
             CreateMachine spec, boolean strict, String group, Supplier<CompletionStage<?>> permit) {
         return make(Protocol.CREATE, spec, strict, group, permit);
@@ -117,7 +115,7 @@ public final class Workers implements AutoCloseable {
         return start(spec, strict, "", permit);
     }
 
-    /** Creates and starts a machine of a group. Internal: not part of the supported API. */
+    /** Creates and starts a machine of a group. */
     public CompletionStage<RemoteMachine> start(
             CreateMachine spec, boolean strict, String group, Supplier<CompletionStage<?>> permit) {
         return make(Protocol.START, spec, strict, group, permit);
@@ -205,7 +203,7 @@ public final class Workers implements AutoCloseable {
                 .thenApplyAsync(HostMemory::of);
     }
 
-    /** Completes when all workers that may have a VM have the data key. Internal: not part of the supported API. */
+    /** Completes when all workers that may have a VM have the data key. */
     public CompletionStage<Void> awaitDataKey() {
         return call(() -> CompletableFuture.allOf(slots.values().stream()
                 .filter(slot -> slot.found && slot.load() > 0)
@@ -269,7 +267,7 @@ public final class Workers implements AutoCloseable {
         }));
     }
 
-    /** Reports a VM's machine as failed, for a fault that its worker cannot see. Internal: not part of the supported API. */
+    /** Reports a VM's machine as failed, for a fault that its worker cannot see. */
     public void fail(String vm, String reason) {
         loop.execute(() -> machine(vm)
                 .ifPresent(machine -> listener.machineChanged(
@@ -389,7 +387,7 @@ public final class Workers implements AutoCloseable {
         return slot;
     }
 
-    /** Starts a shared worker for an expected VM, unless one has capacity. Internal: not part of the supported API. */
+    /** Starts a shared worker for an expected VM, unless one has capacity. */
     public void preStartShared(boolean qemu, boolean fenced, String group) {
         loop.execute(() -> {
             if (!closing) {
@@ -545,7 +543,7 @@ public final class Workers implements AutoCloseable {
         });
     }
 
-    /** Returns whether a worker of another version is running. Thread safe. Internal: not part of the supported API. */
+    /** Returns whether a worker of another version is running. Thread safe. */
     public boolean hasOtherBuilds() {
         return otherBuilds;
     }

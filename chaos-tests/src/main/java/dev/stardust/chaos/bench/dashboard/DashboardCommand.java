@@ -25,7 +25,7 @@ import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Implements {@code stardust bench dashboard}. Internal: not part of the supported API. */
+/** Implements {@code stardust bench dashboard}. */
 @Command(
         name = "dashboard",
         mixinStandardHelpOptions = true,

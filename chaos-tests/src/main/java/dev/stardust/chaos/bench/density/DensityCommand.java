@@ -14,7 +14,7 @@ import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Implements {@code stardust bench density}. Internal: not part of the supported API. */
+/** Implements {@code stardust bench density}. */
 @Command(
         name = "density",
         mixinStandardHelpOptions = true,

@@ -18,7 +18,7 @@ import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
 import org.apache.commons.compress.archivers.tar.TarFile;
 
-/** Creates the layers and images of benchmarks. Internal: not part of the supported API. */
+/** Creates the layers and images of benchmarks. */
 public final class DensityImages {
     private DensityImages() {}
 

@@ -17,7 +17,6 @@ import java.util.stream.Stream;
 
 /**
  * Three nodes with TLS, and the image that {@code benchmarks/disks} builds. Commands go to the first node that runs.
- * Internal: not part of the supported API.
  *
  * @param diskload the image's load generator, for use outside a guest
  */

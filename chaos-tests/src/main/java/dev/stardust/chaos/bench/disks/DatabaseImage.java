@@ -6,7 +6,7 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
 
-/** The image with PostgreSQL that {@code benchmarks/disks} builds. Internal: not part of the supported API. */
+/** The image with PostgreSQL that {@code benchmarks/disks} builds. */
 public record DatabaseImage(Path directory) {
     public static final String NAME = "postgres";
 

@@ -13,7 +13,7 @@ import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Implements {@code stardust bench disks}. Internal: not part of the supported API. */
+/** Implements {@code stardust bench disks}. */
 @Command(
         name = "disks",
         mixinStandardHelpOptions = true,

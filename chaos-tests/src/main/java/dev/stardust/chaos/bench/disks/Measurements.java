@@ -10,10 +10,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 
-/**
- * Collects the figures of several rounds. The first figure of each kind is a warm-up, and is not counted. Internal: not
- * part of the supported API.
- */
+/** Collects the figures of several rounds. The first figure of each kind is a warm-up, and is not counted. */
 public final class Measurements {
     private final Map<String, Map<String, List<Double>>> figures = new LinkedHashMap<>();
 

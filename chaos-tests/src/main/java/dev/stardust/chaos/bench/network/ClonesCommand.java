@@ -28,7 +28,7 @@ import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Implements {@code stardust bench clones}. Internal: not part of the supported API. */
+/** Implements {@code stardust bench clones}. */
 @Command(
         name = "clones",
         mixinStandardHelpOptions = true,

@@ -17,7 +17,7 @@ import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Implements {@code stardust bench network}. Internal: not part of the supported API. */
+/** Implements {@code stardust bench network}. */
 @Command(
         name = "network",
         mixinStandardHelpOptions = true,

@@ -12,7 +12,7 @@ import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Implements {@code stardust bench sizes}. Internal: not part of the supported API. */
+/** Implements {@code stardust bench sizes}. */
 @Command(
         name = "sizes",
         mixinStandardHelpOptions = true,

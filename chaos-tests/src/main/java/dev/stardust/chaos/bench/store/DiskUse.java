@@ -8,7 +8,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
-/** Measures the disk space that a directory uses. Internal: not part of the supported API. */
+/** Measures the disk space that a directory uses. */
 public final class DiskUse {
     private static final int TIMEOUT_S = 900;
 

@@ -6,7 +6,7 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * The host memory used by a group of VMs. Internal: not part of the supported API.
+ * The host memory used by a group of VMs.
  *
  * @param vms the number of VMs
  * @param processes the number of processes that run them

@@ -10,7 +10,6 @@ import java.util.stream.Stream;
 
 /**
  * The memory use of a process, read from {@code /proc/PID/smaps}. Shared pages count proportionally (PSS).
- * Internal: not part of the supported API.
  *
  * @param pssKib the total
  * @param selectedKib the part of the total in the mappings that the caller selected

@@ -9,8 +9,6 @@ import java.util.concurrent.atomic.AtomicLong;
  * AES-GCM with a 16-byte tag, by libgcrypt or else by the JDK. Both produce the same bytes. The JDK's cipher runs at
  * about 40 MB/s until the C2 compiler has compiled it, which takes hundreds of megabytes. Buffers may overlap, and
  * direct buffers are fastest. Not thread-safe, and cheap to create.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class AesGcm {
     public static final int TAG_BYTES = 16;

@@ -4,7 +4,7 @@ import jnr.ffi.annotations.IgnoreError;
 
 /**
  * Binds the cipher and hash functions of libgcrypt ({@code gcrypt.h}), which return 0 on success. Public only because jnr-ffi
- * implements it from another class loader. Internal: not part of the supported API.
+ * implements it from another class loader.
  */
 @IgnoreError
 public interface CryptoLibrary {

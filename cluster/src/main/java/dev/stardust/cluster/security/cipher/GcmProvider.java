@@ -6,8 +6,6 @@ import java.security.Security;
 /**
  * Offers {@link AesGcm} to code that asks the JVM for its ciphers, above all to the JDK's TLS. A JVM that accepts only
  * signed providers skips this one.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class GcmProvider extends Provider {
     private static final long serialVersionUID = 1;

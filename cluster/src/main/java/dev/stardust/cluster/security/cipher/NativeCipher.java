@@ -10,8 +10,6 @@ import jnr.ffi.LibraryLoader;
 /**
  * One AES context of the host's libgcrypt. The JDK has no XTS, and uses AES instructions only in code from the C2
  * compiler, which workers do not run. OpenSSL 3.0 takes 1.7 times as long on a CPU with VAES. Not thread safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class NativeCipher {
     static final int AES_BYTES = 16;

@@ -9,8 +9,6 @@ import java.util.Optional;
 
 /**
  * SHA-256 by libgcrypt. The JDK's is several times slower until the C2 compiler has compiled it. Not thread-safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class NativeSha256 extends MessageDigest {
     private static final int ALGORITHM = 8;

@@ -11,8 +11,6 @@ import javax.crypto.spec.PBEKeySpec;
 /**
  * Derives a key from a password with PBKDF2 and HMAC-SHA512, by libgcrypt or else by the JDK. Both produce the same
  * bytes.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class Pbkdf2 {
     private static final int PBKDF2 = 34;

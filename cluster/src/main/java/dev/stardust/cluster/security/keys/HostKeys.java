@@ -15,8 +15,6 @@ import org.slf4j.LoggerFactory;
 /**
  * The keys that a host needs before it can open the cluster state. The master key wraps the cluster key, from which
  * the keys of all stored data are derived. The recovery key is the cluster key in plain text. Thread-safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class HostKeys implements StateCipher {
     private static final Logger LOG = LoggerFactory.getLogger(HostKeys.class);

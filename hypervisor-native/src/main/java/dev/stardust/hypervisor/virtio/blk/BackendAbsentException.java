@@ -2,10 +2,7 @@ package dev.stardust.hypervisor.virtio.blk;
 
 import java.io.IOException;
 
-/**
- * Thrown by the disk of an incoming guest while the source of the migration still owns it. Internal: not part of the
- * supported API.
- */
+/** Thrown by the disk of an incoming guest while the source of the migration still owns it. */
 public final class BackendAbsentException extends BackendWaitException {
     private static final long serialVersionUID = 1L;
 

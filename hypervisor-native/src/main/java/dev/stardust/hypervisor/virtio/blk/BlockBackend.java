@@ -51,7 +51,7 @@ public interface BlockBackend extends AutoCloseable {
         return length;
     }
 
-    /** Returns the disk's chunks, or null if it does not consist of chunks. Internal: not part of the supported API. */
+    /** Returns the disk's chunks, or null if it does not consist of chunks. */
     default DiskContent content() {
         return null;
     }
@@ -59,10 +59,7 @@ public interface BlockBackend extends AutoCloseable {
     /** Blocks until all earlier writes are on stable storage. */
     void flush() throws IOException;
 
-    /**
-     * Flushes a disk whose guest has stopped. No guest waits for the result, so it need not wait for other hosts. Internal:
-     * not part of the supported API.
-     */
+    /** Flushes a disk whose guest has stopped. No guest waits for the result, so it need not wait for other hosts. */
     default void flushBeforeClose() throws IOException {
         flush();
     }

@@ -92,7 +92,7 @@ public final class BlockDevice implements VirtioDevice {
     }
 
     /**
-     * Also offers the disk sharing extension, if the backend consists of chunks. Internal: not part of the supported API.
+     * Also offers the disk sharing extension, if the backend consists of chunks.
      *
      * @param window receives the chunks that the guest maps; the caller closes it after the device
      */

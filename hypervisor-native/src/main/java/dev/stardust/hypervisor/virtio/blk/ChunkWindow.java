@@ -8,8 +8,6 @@ import java.util.function.Consumer;
 /**
  * The read-only window into which the disks of one machine map chunks, one in each slot. It is created at the first
  * mapping, so other guests pay nothing for it. Thread-safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class ChunkWindow implements AutoCloseable {
     /** The start of the hole below 4 GiB. The registers of devices begin 256 MiB above it. */

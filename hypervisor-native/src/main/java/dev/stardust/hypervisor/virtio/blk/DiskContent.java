@@ -5,8 +5,6 @@ import java.io.IOException;
 /**
  * The chunks behind one disk. No result may depend on other disks, or on which chunks the host has. Offsets and lengths
  * are in bytes and lie within the disk. Thread-safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public interface DiskContent {
     /** Returns the id of the manifest that the disk is based on, as 64 hex digits. */

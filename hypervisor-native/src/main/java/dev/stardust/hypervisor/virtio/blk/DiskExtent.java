@@ -4,7 +4,7 @@ import java.nio.ByteBuffer;
 import java.util.HexFormat;
 
 /**
- * A range of a disk that is stored in one way. Internal: not part of the supported API.
+ * A range of a disk that is stored in one way.
  *
  * @param hash the BLAKE3 of a shared chunk in hex, otherwise zeros
  */

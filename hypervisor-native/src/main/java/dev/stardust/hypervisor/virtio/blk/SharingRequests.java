@@ -10,8 +10,6 @@ import java.util.List;
 /**
  * Validates and executes the requests of the disk sharing extension, whether they come from a virtqueue or from the
  * guest command. {@code docs/reference/disk-sharing.md} has the layouts.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class SharingRequests {
     public static final int MAX_REQUEST_BYTES =

@@ -14,7 +14,6 @@ import java.util.Objects;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Internal: not part of the supported API. */
 @Command(
         name = "audit",
         mixinStandardHelpOptions = true,

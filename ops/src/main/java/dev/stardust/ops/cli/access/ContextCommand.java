@@ -17,7 +17,6 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** Internal: not part of the supported API. */
 @Command(
         name = "context",
         mixinStandardHelpOptions = true,

@@ -28,7 +28,6 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Internal: not part of the supported API. */
 @Command(
         name = "login",
         mixinStandardHelpOptions = true,

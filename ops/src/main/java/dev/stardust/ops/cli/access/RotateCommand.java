@@ -6,11 +6,7 @@ import dev.stardust.ops.resource.Clusters;
 import java.io.PrintWriter;
 import picocli.CommandLine.Command;
 
-/**
- * Replaces one of the credentials that all hosts share.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Replaces one of the credentials that all hosts share. */
 public abstract class RotateCommand extends ResultCommand<Clusters.Rotated> {
     abstract Clusters.Rotation rotation();
 

@@ -18,8 +18,6 @@ import java.util.stream.Stream;
 /**
  * Combines the ports and host directories that a bundle declares with the user's options. The result is ordinary
  * {@code -p} and {@code -v} values, so nodes of any version check it like those. Host paths come only from the user.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class BundleDeclarations {
     public static final String OPTION = "--apply-declared";

@@ -27,8 +27,6 @@ import picocli.CommandLine.Option;
 
 /**
  * Hands a bundle (.smolmachine file) to a node to run or import. The signer is printed before the bundle is used.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class BundleRun {
     public static final String SUFFIX = ".smolmachine";

@@ -11,11 +11,7 @@ import java.util.List;
 import java.util.stream.Stream;
 import picocli.CommandLine.Model.CommandSpec;
 
-/**
- * Prints which of a bundle's declarations {@code run} applies, or the commands that would apply them.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Prints which of a bundle's declarations {@code run} applies, or the commands that would apply them. */
 public record BundleRunReport(CommandSpec run, NodeOptions node) {
     /** Returns the arguments after {@code run}. */
     public List<String> typed() {

@@ -23,11 +23,7 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Spec;
 
-/**
- * Base class for commands that write a VM or snapshot to a bundle (.smolmachine file).
- *
- * <p>Internal: not part of the supported API.
- */
+/** Base class for commands that write a VM or snapshot to a bundle (.smolmachine file). */
 public abstract class PackAction implements Callable<Integer> {
     @Mixin
     private NodeOptions node;

@@ -28,11 +28,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/**
- * The {@code stardust cluster} subcommands for backups in buckets, and for the buckets that the cluster uses.
- *
- * <p>Internal: not part of the supported API.
- */
+/** The {@code stardust cluster} subcommands for backups in buckets, and for the buckets that the cluster uses. */
 public final class BucketCommands {
     static final String URL_HELP = "Bucket and prefix: s3://BUCKET/PREFIX. Append ?endpoint=URL or"
             + " ?region=REGION (default: $AWS_ENDPOINT_URL, $AWS_REGION).";

@@ -9,11 +9,7 @@ import java.io.PrintWriter;
 import java.util.Locale;
 import picocli.CommandLine.Command;
 
-/**
- * Implements {@code stardust df}.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Implements {@code stardust df}. */
 @Command(
         name = "df",
         mixinStandardHelpOptions = true,

@@ -21,8 +21,6 @@ import picocli.CommandLine.Parameters;
 /**
  * The commands for cluster maintenance: {@code explain}, {@code rebalance}, {@code prune}, {@code cluster set} and
  * {@code node label}.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class MaintenanceCommands {
     private MaintenanceCommands() {}

@@ -12,7 +12,6 @@ import java.util.List;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/** Internal: not part of the supported API. */
 @Command(
         name = "tier",
         mixinStandardHelpOptions = true,

@@ -17,7 +17,6 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
-/** Internal: not part of the supported API. */
 @Command(
         name = "convert",
         mixinStandardHelpOptions = true,

@@ -12,7 +12,6 @@ import java.nio.charset.StandardCharsets;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
-/** Internal: not part of the supported API. */
 @Command(
         name = "plan",
         mixinStandardHelpOptions = true,

@@ -29,7 +29,6 @@ import java.util.List;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Parameters;
 
-/** Internal: not part of the supported API. */
 @Command(
         name = "secret",
         mixinStandardHelpOptions = true,

@@ -10,7 +10,6 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Spec;
 
-/** Internal: not part of the supported API. */
 @Command(
         name = "validate",
         mixinStandardHelpOptions = true,

@@ -13,8 +13,6 @@ import picocli.CommandLine.Option;
 /**
  * Options that {@code run} and {@code exec} share for the command in the guest: input, terminal, environment, directory
  * and user.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class CommandOptions {
     @Option(

@@ -11,7 +11,6 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Internal: not part of the supported API. */
 @Command(
         name = "console",
         mixinStandardHelpOptions = true,

@@ -15,7 +15,7 @@ import java.nio.file.StandardOpenOption;
 import java.util.Arrays;
 import java.util.UUID;
 
-/** Copies one file to or from a VM through the node's API. It also works with older guest agents. Internal: not part of the supported API. */
+/** Copies one file to or from a VM through the node's API. It also works with older guest agents. */
 public final class GuestFile {
     private static final int PART_BYTES = 64 << 10;
     private static final int PERMISSIONS = 0777;

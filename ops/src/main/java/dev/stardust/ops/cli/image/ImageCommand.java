@@ -21,7 +21,6 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** Internal: not part of the supported API. */
 @Command(
         name = "image",
         mixinStandardHelpOptions = true,

@@ -11,11 +11,7 @@ import dev.stardust.ops.resource.Images.Sought;
 import java.io.PrintWriter;
 import java.util.Map;
 
-/**
- * Asks a node to pull an image from an OCI registry, using the user's stored credentials.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Asks a node to pull an image from an OCI registry, using the user's stored credentials. */
 public final class ImagePull {
     private ImagePull() {}
 

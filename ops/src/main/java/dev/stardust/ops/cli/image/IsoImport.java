@@ -11,11 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Locale;
 
-/**
- * Imports an ISO file as a cluster image, unless it was imported before.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Imports an ISO file as a cluster image, unless it was imported before. */
 public final class IsoImport {
     private static final int MAX_NAME_LENGTH = 40;
 

@@ -14,11 +14,7 @@ import java.util.HashSet;
 import java.util.Set;
 import java.util.stream.Stream;
 
-/**
- * Imports a kernel into the cluster through a node.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Imports a kernel into the cluster through a node. */
 public final class KernelImport {
     public static final String ALTERNATIVE = "; alternatively, pass --kernel with a kernel from 'stardust kernel ls'";
     private static final String CLOUD = "debian-cloud";

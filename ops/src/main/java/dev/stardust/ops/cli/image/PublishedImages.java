@@ -35,11 +35,7 @@ import java.util.Map;
 import java.util.function.Function;
 import java.util.function.Supplier;
 
-/**
- * The client side of pushing to and pulling from a directory, a bucket or a web server.
- *
- * <p>Internal: not part of the supported API.
- */
+/** The client side of pushing to and pulling from a directory, a bucket or a web server. */
 public final class PublishedImages {
     private PublishedImages() {}
 

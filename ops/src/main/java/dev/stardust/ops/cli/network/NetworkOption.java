@@ -11,8 +11,6 @@ import java.util.regex.Pattern;
 /**
  * Parses a {@code --net} value: {@code nat}, {@code nat:PORTS}, {@code cluster:NAME} or {@code bridge:NAME}, optionally followed by {@code
  * ,limit=100Mbit}.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class NetworkOption {
     private static final Pattern FORM = Pattern.compile(

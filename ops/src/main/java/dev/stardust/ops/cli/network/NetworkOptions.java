@@ -10,11 +10,7 @@ import java.util.Map;
 import java.util.stream.Stream;
 import picocli.CommandLine.Option;
 
-/**
- * The options of {@code run} and {@code clone} that connect a VM to networks.
- *
- * <p>Internal: not part of the supported API.
- */
+/** The options of {@code run} and {@code clone} that connect a VM to networks. */
 public final class NetworkOptions {
     @Option(
             names = {"--net", "--network"},

@@ -18,7 +18,6 @@ import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
-/** Internal: not part of the supported API. */
 @Command(
         name = "down",
         mixinStandardHelpOptions = true,

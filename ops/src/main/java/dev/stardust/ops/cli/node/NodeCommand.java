@@ -21,7 +21,6 @@ import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
-/** Internal: not part of the supported API. */
 @Command(
         name = "node",
         mixinStandardHelpOptions = true,

@@ -14,11 +14,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
 
-/**
- * Starts the resident JVM in the background after a plain JVM has run a command in its place.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Starts the resident JVM in the background after a plain JVM has run a command in its place. */
 public final class ResidentStarter {
     /** Each login session has its own resident JVM, and a script may open hundreds of sessions. */
     private static final int MAX_PER_USER = 4;

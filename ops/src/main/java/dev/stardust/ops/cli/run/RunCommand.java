@@ -45,7 +45,6 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** Internal: not part of the supported API. */
 @Command(
         name = "run",
         mixinStandardHelpOptions = true,

@@ -23,7 +23,6 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
-/** Internal: not part of the supported API. */
 @Command(
         name = "snapshot",
         mixinStandardHelpOptions = true,

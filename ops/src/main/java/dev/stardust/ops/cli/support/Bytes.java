@@ -9,8 +9,6 @@ import picocli.CommandLine.TypeConversionException;
 
 /**
  * Parses sizes such as {@code 4096}, {@code 64KiB}, {@code 10g} and {@code 1.5 GB}. All units are powers of 1024.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class Bytes implements ITypeConverter<Long> {
     private static final Pattern TEXT =

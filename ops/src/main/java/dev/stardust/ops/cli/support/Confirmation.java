@@ -6,11 +6,7 @@ import java.io.IOException;
 import java.io.InputStreamReader;
 import java.nio.charset.Charset;
 
-/**
- * Asks the user to confirm a destructive action.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Asks the user to confirm a destructive action. */
 public final class Confirmation {
     private Confirmation() {}
 

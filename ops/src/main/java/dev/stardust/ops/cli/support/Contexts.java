@@ -14,8 +14,6 @@ import java.util.stream.Stream;
 /**
  * The clusters that this user has logged in to. Each is a directory with the files {@code node} and {@code token}, and
  * what verifies the node: the cluster's {@code authority.pem}, or {@code ca.pem} for the operator's own certificate.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class Contexts {
     /** The node of this machine. */

@@ -16,8 +16,7 @@ import java.nio.file.Path;
 
 /**
  * Remembers the digests of the project files that this user has deployed, so that a start can compare them without the cluster.
- * Other users can write any path into a deployment, so its file alone is no reason to read a path. Internal: not part of the
- * supported API.
+ * Other users can write any path into a deployment, so its file alone is no reason to read a path.
  *
  * @param directory holds a private file for each version of a copy
  */

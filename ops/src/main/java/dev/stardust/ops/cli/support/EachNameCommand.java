@@ -7,11 +7,7 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Spec;
 
-/**
- * A command that sends one request for each of its arguments, and prints the names that the node returns.
- *
- * <p>Internal: not part of the supported API.
- */
+/** A command that sends one request for each of its arguments, and prints the names that the node returns. */
 public abstract class EachNameCommand implements Callable<Integer> {
     @Mixin
     private NodeOptions node;

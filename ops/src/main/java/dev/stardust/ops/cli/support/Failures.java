@@ -9,11 +9,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.FileAlreadyExistsException;
 import java.nio.file.NoSuchFileException;
 
-/**
- * Turns the exception of a command into a message and an exit code.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Turns the exception of a command into a message and an exit code. */
 public final class Failures {
     private Failures() {}
 

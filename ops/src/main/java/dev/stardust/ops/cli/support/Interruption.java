@@ -7,11 +7,7 @@ import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 
-/**
- * Warns a user who interrupts the CLI that the operation continues on the cluster.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Warns a user who interrupts the CLI that the operation continues on the cluster. */
 public final class Interruption {
     private Interruption() {}
 

@@ -6,11 +6,7 @@ import java.util.HashSet;
 import java.util.Set;
 import java.util.function.Consumer;
 
-/**
- * Prints the progress messages of a long-running job, such as a rolling update. Each message is printed once.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Prints the progress messages of a long-running job, such as a rolling update. Each message is printed once. */
 public final class JobMessagePrinter implements Consumer<JsonNode> {
     private final PrintWriter err;
     private final Set<String> printed = new HashSet<>();

@@ -11,11 +11,7 @@ import java.io.PrintStream;
 import java.util.List;
 import java.util.stream.Stream;
 
-/**
- * A tar process on this machine, with the command's directory, environment and standard error.
- *
- * <p>Internal: not part of the supported API.
- */
+/** A tar process on this machine, with the command's directory, environment and standard error. */
 public final class LocalTar implements AutoCloseable {
     private static final long LAST_MESSAGES_MS = 1_000;
 

@@ -8,11 +8,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Spec;
 
-/**
- * Applies a command to several names as Docker does: every name is tried, and every failure is reported.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Applies a command to several names as Docker does: every name is tried, and every failure is reported. */
 @Command
 public final class NameLoop {
     /** The work for one name. */

@@ -32,8 +32,6 @@ import picocli.CommandLine.Option;
 /**
  * Options that select the node and the API token. Flags take precedence over environment variables, then the current
  * context and local defaults apply.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class NodeOptions {
     private static final String HTTPS = "https://";

@@ -4,7 +4,7 @@ import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.resource.Operation;
 
-/** Finds out whether a node knows a parameter, because an older one would ignore it. Internal: not part of the supported API. */
+/** Finds out whether a node knows a parameter, because an older one would ignore it. */
 public final class NodeSupport {
     private NodeSupport() {}
 

@@ -8,11 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.Path;
 
-/**
- * Writes a command's output file so that a failure or an interrupt leaves no incomplete file.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Writes a command's output file so that a failure or an interrupt leaves no incomplete file. */
 public final class OutputFile {
     /** Produces the file's content. */
     public interface Content {

@@ -7,11 +7,7 @@ import java.io.PrintWriter;
 import java.util.function.Consumer;
 import picocli.CommandLine.Option;
 
-/**
- * Options that select the output format: table, JSON, names only or a template.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Options that select the output format: table, JSON, names only or a template. */
 public final class OutputOptions {
     enum Form {
         table,

@@ -12,11 +12,7 @@ import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/**
- * Parses a point in time in the forms that {@code docker logs --since} accepts.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Parses a point in time in the forms that {@code docker logs --since} accepts. */
 public final class PointInTime {
     private static final String NUMBER = "[0-9]{1,10}(?:\\.[0-9]{1,9})?";
     private static final Pattern PART = Pattern.compile("(" + NUMBER + ")(ms|[smhd])");

@@ -4,8 +4,6 @@ import java.util.regex.Pattern;
 
 /**
  * Replaces control characters in untrusted text, so that the text cannot send escape sequences to the terminal.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class Printable {
     /** Includes the 8-bit controls, and the characters that change the direction of the text. */

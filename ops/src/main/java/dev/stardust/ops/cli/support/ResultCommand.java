@@ -12,8 +12,6 @@ import picocli.CommandLine.Spec;
 /**
  * Base class for commands that get one result, usually from a node, and print it in the chosen output format.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param <A> the type of the result
  */
 public abstract class ResultCommand<A> implements Callable<Integer> {

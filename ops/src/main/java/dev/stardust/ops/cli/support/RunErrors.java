@@ -10,8 +10,6 @@ import java.util.stream.Collectors;
 /**
  * Rewrites the node's validation errors for {@code run}, replacing API field names with the options that the user
  * typed.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class RunErrors {
     private static final Pattern FIELD = Pattern.compile("([A-Za-z]+)(?:\\[[0-9]+]|\\.[A-Za-z]+)*: (.*)");

@@ -7,7 +7,7 @@ import java.io.ByteArrayInputStream;
 import java.nio.file.Path;
 import java.util.function.Function;
 
-/** Sends the value of a secret to a node. Internal: not part of the supported API. */
+/** Sends the value of a secret to a node. */
 public final class SecretUpload {
     /** A larger value is uploaded in parts. */
     private static final int INLINE_BYTES = 2 << 20;

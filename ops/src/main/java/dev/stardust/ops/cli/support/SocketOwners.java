@@ -13,8 +13,6 @@ import java.util.Set;
 /**
  * Finds the users who own the TCP sockets of this machine, because every user can listen and connect on loopback. Finds
  * none on other systems than Linux.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class SocketOwners {
     private static final List<Path> TABLES = List.of(Path.of("/proc/net/tcp"), Path.of("/proc/net/tcp6"));

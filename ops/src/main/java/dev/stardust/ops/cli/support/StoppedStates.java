@@ -2,11 +2,7 @@ package dev.stardust.ops.cli.support;
 
 import java.util.Set;
 
-/**
- * The states in which a VM is not running until it is started again: stopped, ended and failed.
- *
- * <p>Internal: not part of the supported API.
- */
+/** The states in which a VM is not running until it is started again: stopped, ended and failed. */
 public final class StoppedStates {
     private static final Set<String> ALL = Set.of("stopped", "ended", "failed");
 

@@ -9,11 +9,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import picocli.CommandLine.Option;
 
-/**
- * Options that select a local chunk store: a directory that the CLI opens directly, without a node.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Options that select a local chunk store: a directory that the CLI opens directly, without a node. */
 public final class StoreOption {
     @Option(
             names = "--store",

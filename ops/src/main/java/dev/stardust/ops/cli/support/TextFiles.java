@@ -8,11 +8,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import picocli.CommandLine.ITypeConverter;
 
-/**
- * Reads a text file in UTF-8 or UTF-16, with or without a byte order mark.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Reads a text file in UTF-8 or UTF-16, with or without a byte order mark. */
 public final class TextFiles {
 
     private TextFiles() {}

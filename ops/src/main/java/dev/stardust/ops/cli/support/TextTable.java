@@ -4,11 +4,7 @@ import java.io.PrintWriter;
 import java.util.ArrayList;
 import java.util.List;
 
-/**
- * Prints rows as a table whose columns are as wide as their widest cell.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Prints rows as a table whose columns are as wide as their widest cell. */
 public final class TextTable {
     private static final String GAP = "   ";
     private final List<String[]> rows = new ArrayList<>();

@@ -27,8 +27,6 @@ import java.util.function.Function;
  * Makes a local file available to a node. If the node sees the same file at the same path, it reads it in place;
  * otherwise the file is uploaded. An interrupted upload of a regular file is resumed, also by a later command. Streams
  * and directories are sent again.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class Upload {
     private static final int PART_BYTES = 1 << 20;

@@ -15,11 +15,7 @@ import org.jline.terminal.Terminal;
 import org.jline.terminal.TerminalBuilder;
 import org.jline.utils.NonBlockingReader;
 
-/**
- * Connects the local terminal to a VM's console by polling the node's API.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Connects the local terminal to a VM's console by polling the node's API. */
 public final class ConsoleSession {
     /** Ctrl-]. */
     private static final int LEAVE = 0x1d;

@@ -2,11 +2,7 @@ package dev.stardust.ops.cli.terminal;
 
 import java.io.ByteArrayOutputStream;
 
-/**
- * Detects the detach sequence, Ctrl-P Ctrl-Q, in terminal input.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Detects the detach sequence, Ctrl-P Ctrl-Q, in terminal input. */
 public final class DetachKeys {
     private static final int CONTROL_P = 0x10;
     private static final int CONTROL_Q = 0x11;

@@ -11,11 +11,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.Callable;
 
-/**
- * Connects a command in a guest to the CLI's standard streams and terminal.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Connects a command in a guest to the CLI's standard streams and terminal. */
 public final class GuestSessions {
     /** The exit code for Stardust's own failures, as in Docker. All other codes come from the guest command. */
     public static final int OWN_FAILURE = 125;

@@ -19,8 +19,6 @@ import java.util.function.BooleanSupplier;
 /**
  * Client for an exec or attach session in a guest. One thread polls the node for the command's output while others send
  * its input.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class SessionClient {
     private static final int PIECE_BYTES = 64 << 10;

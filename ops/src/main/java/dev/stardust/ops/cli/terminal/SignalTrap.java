@@ -7,11 +7,7 @@ import java.util.Map;
 import java.util.function.IntConsumer;
 import org.jline.utils.Signals;
 
-/**
- * Intercepts SIGHUP, SIGINT and SIGTERM until closed, and passes them to a handler instead of exiting.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Intercepts SIGHUP, SIGINT and SIGTERM until closed, and passes them to a handler instead of exiting. */
 public final class SignalTrap implements AutoCloseable {
     static final int HANG_UP = 1;
     static final int INTERRUPT = 2;

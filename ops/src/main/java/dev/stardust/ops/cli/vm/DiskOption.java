@@ -6,11 +6,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
-/**
- * Parses a {@code --disk} value: {@code IMAGE[,readonly][,limit=100MiB/s][,iops=1000]}.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Parses a {@code --disk} value: {@code IMAGE[,readonly][,limit=100MiB/s][,iops=1000]}. */
 public final class DiskOption {
     private DiskOption() {}
 

@@ -14,11 +14,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 
-/**
- * Pins a VM that mounts a host directory to the machine on which the CLI runs.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Pins a VM that mounts a host directory to the machine on which the CLI runs. */
 public final class HostDirectoryPlacement {
 
     private static final String USE_VOLUME = "use a volume ('-v NAME:/path') and 'stardust cp'";

@@ -24,8 +24,6 @@ import picocli.CommandLine.Spec;
 /**
  * The {@code stop}, {@code start}, {@code restart}, {@code kill} and {@code rm} commands, which each act on a list of
  * VMs.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class LifecycleCommands {
     private LifecycleCommands() {}

@@ -15,7 +15,6 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** Internal: not part of the supported API. */
 @Command(
         name = "memory",
         mixinStandardHelpOptions = true,

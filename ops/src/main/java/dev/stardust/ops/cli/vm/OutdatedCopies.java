@@ -17,7 +17,7 @@ import java.util.Optional;
 
 /**
  * Reports the files of a Compose project that have changed since the deploy that copied them. A start uses the stored copies,
- * because it must also work on a host that lacks the project. Internal: not part of the supported API.
+ * because it must also work on a host that lacks the project.
  */
 public final class OutdatedCopies {
     private final ApiClient client;

@@ -21,7 +21,6 @@ import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Internal: not part of the supported API. */
 @Command(
         name = "ps",
         mixinStandardHelpOptions = true,

@@ -4,11 +4,7 @@ import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.resource.Vms;
 import picocli.CommandLine.Command;
 
-/**
- * The {@code pause}, {@code unpause}, {@code sleep} and {@code wake} commands.
- *
- * <p>Internal: not part of the supported API.
- */
+/** The {@code pause}, {@code unpause}, {@code sleep} and {@code wake} commands. */
 public final class SleepCommands {
     private SleepCommands() {}
 

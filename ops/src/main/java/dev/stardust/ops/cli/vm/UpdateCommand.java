@@ -6,7 +6,6 @@ import dev.stardust.ops.resource.Resizes.Resized;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Internal: not part of the supported API. */
 @Command(
         name = "update",
         mixinStandardHelpOptions = true,

@@ -8,11 +8,7 @@ import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.support.StoppedStates;
 import dev.stardust.ops.resource.Vms;
 
-/**
- * Completes the exit of a VM's main command, so that the user's next command finds the VM stopped or removed.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Completes the exit of a VM's main command, so that the user's next command finds the VM stopped or removed. */
 public final class VmExit {
 
     /** Longer than a guest may take to shut down. Only another attached client that does not read can delay it more. */

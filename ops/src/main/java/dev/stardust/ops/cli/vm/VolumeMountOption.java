@@ -14,8 +14,6 @@ import java.util.regex.Pattern;
 /**
  * Parses a {@code -v} value: a volume, {@code NAME:/path[:ro|:rw][:size=2GiB]}, or a directory or file of the host, {@code
  * ./directory:/path[:ro|:rw][:nolock]}.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class VolumeMountOption {
     private static final String SIZE = "size=";

@@ -5,8 +5,6 @@ import picocli.CommandLine.TypeConversionException;
 
 /**
  * Parses {@code --cpus}. Docker allows fractions, so {@code 2.0} is accepted and {@code 0.5} gets a clear error.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class WholeCpus implements ITypeConverter<Integer> {
     @Override

@@ -24,11 +24,7 @@ import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/**
- * The {@code stardust files} commands, which manage file trees in a local chunk store.
- *
- * <p>Internal: not part of the supported API.
- */
+/** The {@code stardust files} commands, which manage file trees in a local chunk store. */
 @Command(
         name = "files",
         mixinStandardHelpOptions = true,

@@ -30,8 +30,6 @@ import org.slf4j.LoggerFactory;
 /**
  * Converts the existing data of an encrypted host in the background: gives the key to the chunk store, and encrypts
  * disk layers and outboxes. The files themselves show what remains, so a restarted node simply continues.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class HostEncryption implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(HostEncryption.class);

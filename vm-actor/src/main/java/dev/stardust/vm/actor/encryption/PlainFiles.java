@@ -33,8 +33,6 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Removes the plain text of an encrypted host from its data directory, except for chunks and disk layers. Methods block.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class PlainFiles {
     private static final Logger LOG = LoggerFactory.getLogger(PlainFiles.class);

@@ -4,11 +4,7 @@ import dev.stardust.vm.actor.HostServices;
 import dev.stardust.vm.actor.VmHook;
 import java.util.List;
 
-/**
- * Lists the hooks of a host.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Lists the hooks of a host. */
 public final class StandardHooks {
     private StandardHooks() {}
 

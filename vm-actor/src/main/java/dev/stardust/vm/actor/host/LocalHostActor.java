@@ -43,11 +43,7 @@ import org.apache.pekko.actor.typed.javadsl.ActorContext;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.Receive;
 
-/**
- * Implements {@link HostActor}: passes each request to the queue of the VM's {@link VmActor}.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Implements {@link HostActor}: passes each request to the queue of the VM's {@link VmActor}. */
 public final class LocalHostActor extends HostActor {
     /** The views of this many VMs always fit in one message. */
     private static final int VMS_PER_PAGE = 100;

@@ -1,10 +1,6 @@
 package dev.stardust.vm.actor.idle;
 
-/**
- * Decides from a guest's CPU time when it has become idle. Thread-safe.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Decides from a guest's CPU time when it has become idle. Thread-safe. */
 public final class IdleDetector {
     /** An idle guest uses at most this share of one CPU. */
     private static final int IDLE_PERCENT = 5;

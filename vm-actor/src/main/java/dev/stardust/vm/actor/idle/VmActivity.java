@@ -3,11 +3,7 @@ package dev.stardust.vm.actor.idle;
 import dev.stardust.vm.export.SleepOps;
 import java.util.Map;
 
-/**
- * Computes from samples of a guest's metrics for how long it has been idle. Thread-safe.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Computes from samples of a guest's metrics for how long it has been idle. Thread-safe. */
 public final class VmActivity {
     /** CPU time is averaged over at least this period. */
     private static final long WINDOW_MS = 5_000;

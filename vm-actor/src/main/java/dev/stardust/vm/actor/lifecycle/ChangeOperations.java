@@ -28,8 +28,6 @@ import java.util.function.Consumer;
 
 /**
  * Queues the changes of a VM's size and devices that need no restart. Runs on the thread of its {@link VmActor}.
- *
- * <p>Internal: not part of the supported API.
  */
 public record ChangeOperations(VmContext vm) {
     private static final Duration BALLOON_TIMEOUT = Duration.ofSeconds(30);

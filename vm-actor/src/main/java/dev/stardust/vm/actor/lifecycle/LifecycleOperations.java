@@ -22,11 +22,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 
-/**
- * Queues the operations that start, stop, restart and remove a VM. Runs on the thread of its {@link VmActor}.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Queues the operations that start, stop, restart and remove a VM. Runs on the thread of its {@link VmActor}. */
 public record LifecycleOperations(VmContext vm) {
     /** A start cannot be interrupted in the middle of a step, which may be a long download. */
     private static final Duration CANCELLED_START_WAIT = Duration.ofSeconds(5);

@@ -22,7 +22,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.apache.pekko.actor.typed.Behavior;
 
-/** Connects deduplication and disk usage to the VMs of a host. Internal: not part of the supported API. */
+/** Connects deduplication and disk usage to the VMs of a host. */
 public record LocalDisks(LocalVmHost host, ChunkNode chunks) implements HostedVms {
     /** The actors of a node that is shutting down do not respond. */
     private static final long ADMISSION_TIMEOUT_S = 2;

@@ -7,8 +7,6 @@ import dev.stardust.vm.actor.VmEvent;
 /**
  * Queues the start of an outgoing migration, and applies the later steps of both ends, which continue the operation
  * that the VM's state stands for. Runs on the thread of its {@link VmActor}.
- *
- * <p>Internal: not part of the supported API.
  */
 public record MigrationOperations(VmContext vm) {
     public void step(HostActor.Step step) {

@@ -28,7 +28,7 @@ import org.apache.pekko.actor.typed.ActorRef;
 /**
  * Holds the VMs and volumes of an offline move on one of its two hosts, so that nothing else uses them. Each VM has a
  * migration in its {@link OperationQueue}, and the volumes are locked. Methods block, and only {@link #describe} is
- * thread-safe. Internal: not part of the supported API.
+ * thread-safe.
  */
 public final class MoveHold {
     private static final long ACTOR_TIMEOUT_S = 120;

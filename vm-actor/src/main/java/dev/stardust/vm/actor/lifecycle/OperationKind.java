@@ -2,11 +2,7 @@ package dev.stardust.vm.actor.lifecycle;
 
 import dev.stardust.vm.actor.VmState;
 
-/**
- * The kinds of {@link Operation}. {@link OperationTable} has a row and a column for each.
- *
- * <p>Internal: not part of the supported API.
- */
+/** The kinds of {@link Operation}. {@link OperationTable} has a row and a column for each. */
 public enum OperationKind {
     START("start VM %s", "starting"),
     /** A graceful stop. */

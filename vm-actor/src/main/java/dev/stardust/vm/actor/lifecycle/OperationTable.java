@@ -6,11 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 
-/**
- * Decides which operations on one VM may overlap. Pure functions.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Decides which operations on one VM may overlap. Pure functions. */
 public final class OperationTable {
     /** What an operation does about an earlier one that has not ended. */
     enum Rule {

@@ -23,8 +23,6 @@ import org.apache.pekko.actor.typed.ActorRef;
 /**
  * The operations on a host's VMs that the target of a post-copy migration needs. No method blocks unless it declares an
  * IOException.
- *
- * <p>Internal: not part of the supported API.
  */
 public record PostCopyVms(LocalVmHost host, ActorRef<HostActor.Command> actor) {
     /** Keeps snapshots, changes, sleeps and migrations from reading the incomplete memory. A stop cancels it. */

@@ -16,8 +16,6 @@ import java.util.function.Supplier;
 
 /**
  * Queues the operations that pause a VM, put it to sleep and resume it. Runs on the thread of its {@link VmActor}.
- *
- * <p>Internal: not part of the supported API.
  */
 public record SleepOperations(VmContext vm) {
     /** What an operation needs from a guest that may be paused or asleep. */

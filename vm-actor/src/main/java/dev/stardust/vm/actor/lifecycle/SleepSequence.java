@@ -34,8 +34,6 @@ import org.slf4j.LoggerFactory;
 /**
  * The steps that pause one VM, put it to sleep or resume it. They act on its machine and its state, inside its {@link VmHook}s. Methods block,
  * and give up between two steps if their operation is cancelled.
- *
- * <p>Internal: not part of the supported API.
  */
 public record SleepSequence(
         String name, ActorRef<VmCommand> actor, LocalVmHost host, GuestWork guests, Operation operation) {

@@ -14,10 +14,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
-/**
- * One VM's side of the {@link BarrierRequest}s. The snapshot fails if they stop arriving. Thread-safe. Internal: not part of
- * the supported API.
- */
+/** One VM's side of the {@link BarrierRequest}s. The snapshot fails if they stop arriving. Thread-safe. */
 public final class SnapshotBarrier {
     private static final long POLL_MS = 2_000;
 

@@ -20,11 +20,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 
-/**
- * Queues the snapshots of a VM. Runs on the thread of its {@link VmActor}.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Queues the snapshots of a VM. Runs on the thread of its {@link VmActor}. */
 public record SnapshotOperations(VmContext vm) {
     private static final Duration PROGRESS_INTERVAL = Duration.ofSeconds(1);
 

@@ -3,11 +3,7 @@ package dev.stardust.vm.actor.lifecycle;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SpecChange;
 
-/**
- * The spec that a VM is to run with; see {@code HostActor.RunAs}.
- *
- * <p>Internal: not part of the supported API.
- */
+/** The spec that a VM is to run with; see {@code HostActor.RunAs}. */
 public record SpecRequest(ResolvedSpec spec, boolean freshDisks, boolean forceRestart) {
     /** A guest whose writes will all be discarded needs no graceful shutdown. */
     boolean stopsGracefully(ResolvedSpec now) {

@@ -37,8 +37,6 @@ import org.apache.pekko.japi.function.Function;
  * The actor for one VM on one host. Everything that is done to the VM passes through its {@link OperationQueue}. Timers
  * and the reports of the machine and the guest become {@link VmTransitions}. When the node shuts down, the actor stops
  * but the VM keeps running.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class VmActor extends AbstractBehavior<VmCommand> {
     private final VmContext operations;

@@ -17,8 +17,6 @@ import java.util.function.Consumer;
 /**
  * A message to a {@link VmActor}, from its host actor or from itself. The field {@code life} identifies the VM's run,
  * so that the actor can ignore messages from before a restart.
- *
- * <p>Internal: not part of the supported API.
  */
 public sealed interface VmCommand {
     /** Adds an operation to the VM's queue. */

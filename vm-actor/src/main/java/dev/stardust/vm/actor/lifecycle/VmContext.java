@@ -26,8 +26,6 @@ import org.apache.pekko.actor.typed.javadsl.ActorContext;
 /**
  * What the operations on one VM work with: its state, its queue and the services of its host. It also publishes the
  * VM's status. Confined to the thread of its {@link VmActor}, apart from {@link #later}.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class VmContext implements VmTransitions.Owner {
     /** The services that the VMs of a host share. */

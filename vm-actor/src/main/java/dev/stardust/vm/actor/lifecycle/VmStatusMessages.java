@@ -9,11 +9,7 @@ import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmState;
 import java.util.function.Supplier;
 
-/**
- * Builds the status and error messages that users see for a VM's lifecycle transitions.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Builds the status and error messages that users see for a VM's lifecycle transitions. */
 public final class VmStatusMessages {
     private VmStatusMessages() {}
 

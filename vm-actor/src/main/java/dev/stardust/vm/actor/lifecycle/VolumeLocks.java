@@ -26,8 +26,6 @@ import java.util.stream.Stream;
 /**
  * Locks the volumes of this host. At any time a volume is used by one VM that writes, by any number of VMs that read,
  * or by one volume operation. Thread-safe.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class VolumeLocks {
     private final VmHost host;

@@ -2,9 +2,5 @@ package dev.stardust.vm.actor.lifecycle;
 
 import dev.stardust.vm.actor.HostActor;
 
-/**
- * Reports to the host's actor that a snapshot has woken a VM.
- *
- * <p>Internal: not part of the supported API.
- */
+/** Reports to the host's actor that a snapshot has woken a VM. */
 public record WokeForSnapshot(String vm) implements HostActor.Command {}

@@ -33,8 +33,6 @@ import java.util.stream.IntStream;
 /**
  * Brings the chunks of incoming disks to this host, within a bandwidth limit, and counts them. One thread fetches, and
  * any thread may cancel or read the counts.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class ChunkFetch {
     /** About 64 MiB, which fills a long link. A cancellation waits for no batch. */

@@ -5,8 +5,6 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 /**
  * Identifies a VM's own disk, or a volume, on every host.
  *
- * <p>Internal: not part of the supported API.
- *
  * @param owner the name of the VM or the volume
  * @param number the position among the VM's disks; -1 for a volume
  */

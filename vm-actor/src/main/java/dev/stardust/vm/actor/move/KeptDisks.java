@@ -37,8 +37,6 @@ import org.slf4j.LoggerFactory;
  * Keeps the written blocks of the disks and volumes that have left this host, so that they need not be sent if they
  * return. Each is the disk's top delta file, and serves only the same disk. The sender compares every block by its
  * hash, so a kept file may be of any age. Thread-safe; methods block.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class KeptDisks implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(KeptDisks.class);

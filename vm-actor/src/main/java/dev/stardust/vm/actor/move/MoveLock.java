@@ -7,8 +7,6 @@ import java.util.concurrent.CompletableFuture;
 
 /**
  * Locks volumes that no running VM uses, or that VMs only read, and adds the VMs that arrive. The result unlocks the volumes.
- *
- * <p>Internal: not part of the supported API.
  */
 public record MoveLock(
         List<String> volumes, boolean allowsReaders, List<VmRecord> arriving, CompletableFuture<Runnable> unlock)

@@ -9,11 +9,7 @@ import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.Locale;
 
-/**
- * An empty file in the directory of a volume, from which a restarted node learns that a move was interrupted.
- *
- * <p>Internal: not part of the supported API.
- */
+/** An empty file in the directory of a volume, from which a restarted node learns that a move was interrupted. */
 public enum MoveMark {
     /** Two hosts may have the volume, and only those that the cluster state names keep it. */
     MOVING,

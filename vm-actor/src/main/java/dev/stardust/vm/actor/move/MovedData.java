@@ -44,7 +44,7 @@ import org.slf4j.LoggerFactory;
 /**
  * Reads and writes the data that an offline move carries, in blocks of 4 KiB. A disk or volume consists of its original
  * manifest, which the cluster has, the chunks that have replaced parts of it, and the blocks of its deltas. Those blocks go from host to
- * host, and never enter the chunk store. Methods block. Internal: not part of the supported API.
+ * host, and never enter the chunk store. Methods block.
  */
 public final class MovedData {
     private static final Logger LOG = LoggerFactory.getLogger(MovedData.class);

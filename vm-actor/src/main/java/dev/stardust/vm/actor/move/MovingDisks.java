@@ -40,8 +40,6 @@ import org.slf4j.LoggerFactory;
  * Lets disks and volumes move with as few blocks as possible. An incoming disk starts as the sender's chunks, below
  * this host's best guess at the rest: the copy from an earlier stay, or the volume's replica. Thread-safe; methods
  * block.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class MovingDisks {
     private static final Logger LOG = LoggerFactory.getLogger(MovingDisks.class);

@@ -30,7 +30,6 @@ import org.slf4j.event.Level;
 
 /**
  * Deletes this host's {@link ReadOnlyCopy} of a volume once no VM needs it, whether the move has finished or failed.
- * Internal: not part of the supported API.
  */
 public final class SurplusCopies {
     /** The actor's name. */

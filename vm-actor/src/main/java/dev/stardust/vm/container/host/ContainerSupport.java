@@ -11,7 +11,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.stream.Stream;
 
-/** Checks whether this host can run containers. Internal: not part of the supported API. */
+/** Checks whether this host can run containers. */
 public final class ContainerSupport {
     static final String NSPAWN = "systemd-nspawn";
     static final String PACKAGE = "systemd-container";

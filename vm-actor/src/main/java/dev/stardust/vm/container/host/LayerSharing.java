@@ -34,7 +34,6 @@ import org.slf4j.LoggerFactory;
 /**
  * Keeps one copy of a mounted layer in the host's memory, by having the shim pass its files to the DAX windows that show
  * it. It compares the kernel's loop devices with the running machines, so it does not matter which started first, or how.
- * Internal: not part of the supported API.
  */
 public final class LayerSharing {
     private static final Logger LOG = LoggerFactory.getLogger(LayerSharing.class);

@@ -31,8 +31,6 @@ import java.util.concurrent.TimeUnit;
 /**
  * A container as its worker sees it. The worker serves the disks and keeps the log. It has no privileges, so the node
  * starts the container's shim, which then obeys the worker and kills the container when the worker dies.
- *
- * <p>Internal: not part of the supported API.
  */
 public final class ContainerMachine implements Machine, MountedDisks, ChildProcess {
     /** The exit status of systemd-nspawn after a reboot request. */

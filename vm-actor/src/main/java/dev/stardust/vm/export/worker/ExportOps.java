@@ -5,7 +5,7 @@ import dev.stardust.vm.disk.DiskOps;
 import dev.stardust.vm.worker.WorkerOp;
 import java.util.Map;
 
-/** Creates the worker operations that capture a VM's memory and disks. Internal: not part of the supported API. */
+/** Creates the worker operations that capture a VM's memory and disks. */
 public final class ExportOps {
     private ExportOps() {}
 

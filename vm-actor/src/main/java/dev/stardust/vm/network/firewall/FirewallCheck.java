@@ -12,7 +12,7 @@ import java.util.function.Function;
 
 /**
  * Checks whether the host's firewall drops traffic that guests need, and suggests the commands that allow it. It only
- * reads the rules and never changes them. Internal: not part of the supported API.
+ * reads the rules and never changes them.
  */
 public final class FirewallCheck {
     /** Traffic that the firewall drops, and the commands that allow it. */
