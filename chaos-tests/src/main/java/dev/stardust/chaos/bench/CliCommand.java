@@ -33,7 +33,7 @@ final class CliCommand implements Callable<Integer>, Need.Declared {
             names = "--from",
             paramLabel = "DIRECTORY",
             description = "Use the built checkout in this directory as the older version (default: build version "
-                    + Version.PREVIOUS + ").")
+                    + Version.LATEST + ").")
     private Path from;
 
     @Option(
@@ -59,7 +59,7 @@ final class CliCommand implements Callable<Integer>, Need.Declared {
             teardown.add(() -> LocalCluster.deleteTree(directory));
             CliBench today = CliBench.stardust(Version.today(), directory.resolve("a"), teardown);
             CliBench older = CliBench.stardust(
-                    from == null ? Version.released(Version.PREVIOUS) : Version.in(from),
+                    from == null ? Version.released(Version.LATEST) : Version.in(from),
                     directory.resolve("b"),
                     teardown);
             List<CliBench> order = new ArrayList<>(List.of(today, older));

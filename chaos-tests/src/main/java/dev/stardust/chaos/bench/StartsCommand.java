@@ -63,7 +63,7 @@ final class StartsCommand implements Callable<Integer>, Need.Declared {
         try (Teardown teardown = new Teardown()) {
             Path folder = Files.createTempDirectory("stardust-starts-");
             teardown.add(() -> LocalCluster.deleteTree(folder));
-            Side older = new Side(Version.released("0.3"), folder.resolve("a"), teardown);
+            Side older = new Side(Version.released(Version.STOPPED), folder.resolve("a"), teardown);
             Side today = new Side(Version.today(), folder.resolve("b"), teardown);
             for (int round = 0; round <= rounds; round++) {
                 for (Side side : round % 2 == 0 ? List.of(older, today) : List.of(today, older)) {

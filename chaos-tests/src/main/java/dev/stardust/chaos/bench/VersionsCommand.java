@@ -38,7 +38,7 @@ final class VersionsCommand implements Callable<Integer>, Need.Declared {
             names = "--from",
             paramLabel = "FOLDER",
             description = "Use the built checkout in this directory as the older version (default: build version "
-                    + Version.FIRST + ").")
+                    + Version.LATEST + ").")
     private Path from;
 
     @Option(
@@ -70,7 +70,7 @@ final class VersionsCommand implements Callable<Integer>, Need.Declared {
         try (Teardown teardown = new Teardown()) {
             Path folder = Files.createTempDirectory("stardust-versions-");
             teardown.add(() -> LocalCluster.deleteTree(folder));
-            Version other = from == null ? Version.released(Version.FIRST) : Version.in(from);
+            Version other = from == null ? Version.released(Version.LATEST) : Version.in(from);
             Side older = new Side(other, teardown.add(new LocalCluster(Files.createDirectory(folder.resolve("a")))));
             Side today = new Side(
                     Version.today(), teardown.add(new LocalCluster(Files.createDirectory(folder.resolve("b")))));

@@ -1,7 +1,6 @@
 package dev.stardust.chaos.simulation;
 
 import dev.stardust.cluster.membership.HostAddress;
-import dev.stardust.cluster.protocol.WireVersion;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.LeaseExpirerCore;
 import dev.stardust.cluster.registry.LeaseKeeper;
@@ -19,7 +18,6 @@ import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ReplicaEntry;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -205,7 +203,7 @@ final class SimulatedHost {
                         1,
                         null,
                         false,
-                        WireVersion.CURRENT,
+                        HostEntry.PROTOCOL,
                         true,
                         HostEntry.LEVEL));
     }
@@ -419,8 +417,12 @@ final class SimulatedHost {
         long count = ++guest.count;
         String batch = vm + "/" + guest.epoch + "/" + count;
         Stream.of(this, other).forEach(host -> (world.bug == Bug.LOST_FSYNC ? host.unsynced : host.synced).add(batch));
-        Change<ReplicaEntry> change = ReplicaEntry.change(
-                picture, vm, vm, new Placement(id, guest.epoch), before -> ReplicaEntry.of(id, batch));
+        // Stands for the VM's mirror, which has its own simulation: a write counts only while the VM has this
+        // placement.
+        Change<Void> change = new Change<>(
+                List.of(picture.unchanged(Kind.PLACEMENTS, vm), picture.unchanged(Kind.REPLICAS, vm)),
+                List.of(Kind.REPLICAS.put(vm, ReplicaEntry.of(id, batch))),
+                null);
         world.send(
                 this,
                 world.bug == Bug.NO_EPOCH_CHECK ? new Change<>(List.of(), change.then(), null) : change,

@@ -10,7 +10,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 
-/** State that version 0.3 stores and an upgrade must keep: a secret, named tokens, a cluster network and replicas. */
+/** State that an upgrade must keep: a secret, named tokens, a cluster network and replicas. */
 final class UpgradeApplication {
     private static final String SECRET = "stored-before-the-upgrade";
     private static final List<String> REPLICAS = List.of("site-1", "site-2");

@@ -18,6 +18,7 @@ import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 
 /** The nodes of {@code soak upgrade}. Each runs one version, and receives commands from the CLI of that version. */
 final class UpgradeCluster implements AutoCloseable {
@@ -27,16 +28,12 @@ final class UpgradeCluster implements AutoCloseable {
     private final Map<String, Version> versions = new HashMap<>();
     private final Map<String, Network.Namespace> namespaces = new HashMap<>();
 
-    /** Null for a plaintext cluster on loopback. */
     private final Network network;
 
-    /**
-     * @param secure whether to use TLS with host keys, for named tokens, and a network namespace for each node, for
-     *     cluster networks. This needs root.
-     */
-    UpgradeCluster(Path directory, boolean secure) throws IOException {
+    /** The nodes use TLS with host keys, for named tokens, and a network namespace each, for cluster networks. This needs root. */
+    UpgradeCluster(Path directory) throws IOException {
         nodes = new LocalCluster(directory);
-        network = secure ? Network.create("sdup", "10.219.0.") : null;
+        network = Network.create("sdup", "10.219.0.");
     }
 
     Path directory() {
@@ -45,9 +42,7 @@ final class UpgradeCluster implements AutoCloseable {
 
     /** Starts a node that belongs to no cluster yet. */
     Member start(String name, int portBase, Version version) throws IOException {
-        String address = network == null
-                ? "127.0.0.1"
-                : namespaces.computeIfAbsent(name, network::add).address();
+        String address = namespaces.computeIfAbsent(name, network::add).address();
         versions.put(name, version);
         Member member = nodes.add(
                 name, address, portBase, line -> onHost(name, versions.get(name).node(line)));
@@ -58,35 +53,51 @@ final class UpgradeCluster implements AutoCloseable {
 
     /** Creates the cluster, with the image {@code busybox}. */
     void init(Member first) {
-        if (network == null) {
-            run(first, "cluster", "init");
-        } else {
-            run(first, "cluster", "init", "--secure");
-            run(first, "cluster", "secure", "--host-keys");
-        }
+        run(first, "cluster", "init", "--secure");
+        run(first, "cluster", "secure", "--host-keys");
         // Outside the namespace, which has no route for the downloads.
         versions.get(first.name()).run(first, nodes.tokenFile(), "image", "build", "busybox");
     }
 
     void join(Member newcomer, Member member) {
-        if (network == null) {
-            run(newcomer, "cluster", "join", address(member));
-        } else {
-            String token = run(member, "cluster", "token").strip();
-            run(newcomer, "cluster", "join", address(member), "--token", token);
-        }
+        String token = run(member, "cluster", "token").strip();
+        run(newcomer, "cluster", "join", address(member), "--token", token);
     }
 
-    /** Stops a node, and starts the current version on its data directory. */
-    void upgrade(Member member) throws IOException {
+    /** Stops these nodes, and starts the current version on their data directories. */
+    void upgrade(Member... members) throws IOException {
+        Stream.of(members).forEach(UpgradeCluster::stop);
+        for (Member member : members) {
+            versions.put(member.name(), Version.today());
+            nodes.start(member);
+        }
+        Stream.of(members).forEach(this::awaitMember);
+    }
+
+    /** Requires the current version to refuse a node's data directory with this reason. Then starts the earlier version again. */
+    void requireRefusedUpgrade(Member member, String reason) throws IOException {
+        stop(member);
+        Version earlier = versions.put(member.name(), Version.today());
+        Process node = nodes.start(member);
+        LocalCluster.await("the upgraded " + member.name() + " exits", START_MS, () -> !node.isAlive());
+        String log = Files.readString(directory().resolve(member.name() + ".log"));
+        ToolException.require(
+                node.exitValue() != 0 && log.contains(reason), "expected the error '" + reason + "', but: " + log);
+        versions.put(member.name(), earlier);
+        nodes.start(member);
+        awaitMember(member);
+    }
+
+    private static void stop(Member member) {
         for (Found node : LocalCluster.nodeProcesses(member)) {
             ProcessHandle.of(node.pid()).ifPresent(process -> {
                 process.destroy();
                 process.onExit().join();
             });
         }
-        versions.put(member.name(), Version.today());
-        nodes.start(member);
+    }
+
+    private void awaitMember(Member member) {
         LocalCluster.await(member.name() + " is a member again", START_MS, () -> {
             try {
                 return get(member, "/node").path("state").asText().equals("member");
@@ -123,7 +134,7 @@ final class UpgradeCluster implements AutoCloseable {
     JsonNode get(Member asked, String path) {
         try {
             String token = Files.readString(nodes.tokenFile()).strip();
-            return new ApiClient(address(asked), token, network == null ? null : Trust.of(authority())).get(path);
+            return new ApiClient(address(asked), token, Trust.of(authority())).get(path);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
@@ -139,7 +150,7 @@ final class UpgradeCluster implements AutoCloseable {
     }
 
     private List<String> onHost(String name, List<String> command) {
-        return network == null ? command : namespaces.get(name).wrap(command);
+        return namespaces.get(name).wrap(command);
     }
 
     @Override

@@ -27,14 +27,14 @@ import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Implements {@code stardust soak upgrade}, which tests a rolling upgrade from older versions. */
+/** Implements {@code stardust soak upgrade}, which upgrades clusters of earlier releases. */
 @Command(
         name = "upgrade",
         mixinStandardHelpOptions = true,
         footerHeading = "%nExample:%n",
-        footer = "  ./stardust soak upgrade --only " + Version.PREVIOUS,
-        description = "Test a rolling upgrade from older versions of Stardust, and check that the guests keep running."
-                + " The upgrade from 0.3 needs root.")
+        footer = "  ./stardust soak upgrade --only " + Version.LATEST,
+        description =
+                "Test a rolling upgrade from 0.4 with running guests, and the upgrade of a stopped cluster of 0.3. Needs root.")
 final class UpgradeCommand implements Callable<Integer>, Need.Declared {
     private static final String OLDER_HOST = "runs an older Stardust version";
     private static final int BEAT_MS = 30_000;
@@ -74,11 +74,10 @@ final class UpgradeCommand implements Callable<Integer>, Need.Declared {
             throw new ToolException(
                     ToolException.USAGE, "--only must be one of " + Version.RELEASED + ", not '" + only + "'");
         }
-        if (releases.contains(Version.LATEST) && !ProcessUser.isRoot()) {
+        if (!ProcessUser.isRoot()) {
             throw new ToolException(
                     ToolException.REFUSED,
-                    "cannot test the upgrade from " + Version.LATEST + ": its cluster network needs root. Run this"
-                            + " command with sudo, or select another version with --only.");
+                    "cannot test the upgrade: its cluster network needs root. Run this command with sudo");
         }
         Map<String, Version> built = builtCheckouts();
         String machine = MachineDescription.text();
@@ -88,10 +87,9 @@ final class UpgradeCommand implements Callable<Integer>, Need.Declared {
         }
         new Report("soak-upgrade", "Upgrade of a running cluster", "./stardust soak upgrade", System.out)
                 .add(machine)
-                .add("Three nodes of version " + String.join(", then three of ", releases)
-                        + ", with VMs, are upgraded one after the other on this machine."
-                        + " Their guests keep running in the same threads, and"
-                        + " nodes of both versions run, show, move, stop, start and remove each other's VMs.")
+                .add(
+                        "Three nodes with VMs are upgraded on this machine. Those of 0.4 are upgraded one after the other: their guests keep"
+                                + " running in the same threads, and nodes of both versions manage each other's VMs. Those of 0.3 are stopped first.")
                 .add(steps)
                 .write(Report.home());
         return 0;
@@ -113,29 +111,22 @@ final class UpgradeCommand implements Callable<Integer>, Need.Declared {
         return built;
     }
 
-    private boolean releaseIsAtLeast(String other) {
-        return Version.RELEASED.indexOf(release) >= Version.RELEASED.indexOf(other);
-    }
-
     private void testFrom(Version older) throws IOException {
         try (Teardown teardown = new Teardown()) {
             Path folder = Files.createTempDirectory("stardust-upgrade-");
             teardown.add(() -> LocalCluster.deleteTree(folder));
-            JavaCompatibility java = new JavaCompatibility(Version.today(), folder);
-            if (release.equals(Version.FIRST)) {
-                step("a program that embeds nodes runs with the current jars", () -> java.runEmbeddingProgram(older));
-            } else {
-                List<String> kept = releaseIsAtLeast("0.2") ? JavaCompatibility.SUPPORTED_API : List.of();
-                step("japicmp finds no incompatible change", () -> java.compareJars(older, kept));
-            }
+
             kernel = TestGuest.extract(folder).toString();
-            cluster = teardown.add(
-                    new UpgradeCluster(Files.createDirectory(folder.resolve("nodes")), releaseIsAtLeast("0.3")));
-            upgrade(older);
+            cluster = teardown.add(new UpgradeCluster(Files.createDirectory(folder.resolve("nodes"))));
+            if (release.equals(Version.LATEST)) {
+                upgradeRunning(older);
+            } else {
+                upgradeStopped(older);
+            }
         }
     }
 
-    private void upgrade(Version older) throws IOException {
+    private void upgradeRunning(Version older) throws IOException {
         int ports = LocalCluster.freePortBase(3);
         Member first = cluster.start("node-1", ports, older);
         Member second = cluster.start("node-2", ports + 10, older);
@@ -154,30 +145,24 @@ final class UpgradeCommand implements Callable<Integer>, Need.Declared {
                 "busybox",
                 "sleep",
                 "1000000");
-        if (releaseIsAtLeast("0.2")) {
-            leaveIdleVms(first);
-        }
-        UpgradeApplication application = releaseIsAtLeast("0.3") ? new UpgradeApplication(cluster, first) : null;
-        UpgradeWriter writer = releaseIsAtLeast("0.3") ? new UpgradeWriter(cluster, first) : null;
+        leaveIdleVms(first);
+        UpgradeApplication application = new UpgradeApplication(cluster, first);
+        UpgradeWriter writer = new UpgradeWriter(cluster, first);
         runGuest(first, "one", first);
         runGuest(first, "two", second);
 
         step("upgrade node-2 while an old node is the leader", () -> replace(second, "two"));
         step("an upgraded node works with the old leader", () -> workTogether(second, first));
         step("settings that the old leader would ignore are refused", () -> refusesNewSettings(second));
-        if (application != null) {
-            step("tokens, replicas and their network work across versions", () -> application.requireIntact(second));
-            step("a guest flushes to its replicated volume across versions", () -> writer.requireProgress(first));
-        }
+        step("tokens, replicas and their network work across versions", () -> application.requireIntact(second));
+        step("a guest flushes to its replicated volume across versions", () -> writer.requireProgress(first));
         Member third = cluster.start("node-3", ports + 20, older);
         step("an old node joins through an upgraded node", () -> cluster.join(third, second));
         long uptimeS = uptimeS(first);
         step("upgrade node-1", () -> replace(first, "one"));
         require(uptimeS(first) > uptimeS, "the Linux guest did not keep running during the upgrade");
         step("upgraded nodes work with the last old node", () -> workTogether(first, third));
-        if (writer != null) {
-            step("an old worker flushes through an upgraded node", () -> writer.requireProgress(first));
-        }
+        step("an old worker flushes through an upgraded node", () -> writer.requireProgress(first));
         runGuest(third, "three", third);
         step("upgrade node-3", () -> replace(third, "three"));
         run(third, "stop", "three");
@@ -187,30 +172,44 @@ final class UpgradeCommand implements Callable<Integer>, Need.Declared {
             run(first, "snapshot", "create", LINUX);
             require(uptimeS(first) > uptimeS, "the Linux guest did not keep running after the snapshot");
         });
-        if (releaseIsAtLeast("0.2")) {
-            step("a sleeping VM wakes, and a stopped layered VM starts", () -> resumeIdleVms(first));
-        }
-        if (application != null) {
-            step("tokens, replicas and their network are intact", () -> application.requireIntact(first));
-            step("the old deployment scales, with its stored secret", () -> application.scale(first));
-            step(
-                    "the replicated volume becomes a mirror, and survives its host",
-                    () -> writer.convertAndFailOver(first, second));
-        }
+        step("a sleeping VM wakes, and a stopped layered VM starts", () -> resumeIdleVms(first));
+        step("tokens, replicas and their network are intact", () -> application.requireIntact(first));
+        step("the old deployment scales, with its stored secret", () -> application.scale(first));
+        step("the replicated volume survives a restart of its VM", () -> writer.restart(first));
+        step("the replicated volume survives its host", () -> writer.failOver(first, second));
     }
 
-    private void refusesNewSettings(Member upgraded) throws IOException {
-        if (releaseIsAtLeast("0.3")) {
-            UpgradeCluster.requireRefusal(OLDER_HOST, () -> run(upgraded, "cluster", "set", "cpu-baseline", "cluster"));
-            return;
-        }
-        for (String field : List.of("freshDisk", "pruneReplicas")) {
-            Path file = Files.writeString(
-                    cluster.directory().resolve(field + ".yaml"),
-                    "name: early\nvms:\n  - {name: early, kernel: %s, memory: 32MiB, count: 2, %s: true}\n"
-                            .formatted(kernel, field));
-            UpgradeCluster.requireRefusal(OLDER_HOST, () -> run(upgraded, "deploy", file.toString()));
-        }
+    private void upgradeStopped(Version older) throws IOException {
+        int ports = LocalCluster.freePortBase(3);
+        Member first = cluster.start("node-1", ports, older);
+        Member second = cluster.start("node-2", ports + 10, older);
+        Member third = cluster.start("node-3", ports + 20, older);
+        cluster.init(first);
+        cluster.join(second, first);
+        cluster.join(third, first);
+        leaveIdleVms(first);
+        UpgradeWriter writer = new UpgradeWriter(cluster, first);
+        step("a host with a running VM is not upgraded", () -> {
+            cluster.requireRefusedUpgrade(first, "'stardust stop writer'");
+            writer.requireProgress(first);
+        });
+        step("a host is not upgraded beside running nodes", () -> {
+            cluster.requireRefusedUpgrade(third, "Stardust 0.3 or older runs on node-1, node-2");
+            writer.requireProgress(third);
+        });
+        step("stop the cluster and upgrade it", () -> {
+            writer.stop(first);
+            cluster.upgrade(first, second, third);
+        });
+        step("a sleeping VM wakes, and a stopped layered VM starts", () -> resumeIdleVms(first));
+        step("the replicated volume has its data, and becomes a mirror", () -> writer.start(first));
+        step("the nodes work together", () -> workTogether(first, third));
+        step("the replicated volume survives its host", () -> writer.failOver(first, second));
+    }
+
+    private void refusesNewSettings(Member upgraded) {
+        String schedule = "cluster backup-schedule set --every 1d --exclude-bind /srv s3://backups";
+        UpgradeCluster.requireRefusal(OLDER_HOST, () -> run(upgraded, schedule.split(" ")));
     }
 
     /** Leaves a sleeping VM with a file in its memory, and a stopped VM that has changed a file of its layers. */
@@ -290,13 +289,11 @@ final class UpgradeCommand implements Callable<Integer>, Need.Declared {
             run(asked, "logs", "guest");
             run(asked, "stop", "guest");
             run(asked, "start", "guest");
-            if (!release.equals(Version.FIRST)) {
-                String snapshot = "guest-at-" + deployments;
-                run(asked, "snapshot", "create", "guest", "--name", snapshot);
-                run(there, "snapshot", "restore", "guest", snapshot);
-                run(asked, "explain", "guest");
-                run(asked, "events", "guest");
-            }
+            String snapshot = "guest-at-" + deployments;
+            run(asked, "snapshot", "create", "guest", "--name", snapshot);
+            run(there, "snapshot", "restore", "guest", snapshot);
+            run(asked, "explain", "guest");
+            run(asked, "events", "guest");
             run(asked, "rm", "--force", "guest");
             uptimeS(asked);
             String deployment = "web" + ++deployments;
@@ -306,13 +303,11 @@ final class UpgradeCommand implements Callable<Integer>, Need.Declared {
                     "name: %s\nvms:\n  - {name: %s, kernel: %s, memory: 32MiB, count: 2}\n"
                             .formatted(deployment, deployment, kernel));
             run(asked, "deploy", file.toString());
-            if (!release.equals(Version.FIRST)) {
-                Files.writeString(file, Files.readString(file).replace("32MiB", "48MiB"));
-                run(there, "deploy", file.toString());
-                require(memoryMib(asked, deployment + "-2") == 48, deployment + " was not updated");
-                run(asked, "deployment", "rollback", deployment);
-                require(memoryMib(there, deployment + "-2") == 32, deployment + " was not rolled back");
-            }
+            Files.writeString(file, Files.readString(file).replace("32MiB", "48MiB"));
+            run(there, "deploy", file.toString());
+            require(memoryMib(asked, deployment + "-2") == 48, deployment + " was not updated");
+            run(asked, "deployment", "rollback", deployment);
+            require(memoryMib(there, deployment + "-2") == 32, deployment + " was not rolled back");
             run(there, "rm", "--force", deployment + "-1");
             run(there, "rm", "--force", deployment + "-2");
         }

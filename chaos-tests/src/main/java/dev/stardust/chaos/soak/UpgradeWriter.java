@@ -7,7 +7,7 @@ import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 
-/** A guest that keeps writing to a replicated volume during an upgrade from 0.3, which had no mirrors. */
+/** A guest that keeps writing to a replicated volume during an upgrade. */
 final class UpgradeWriter {
     private static final String VM = "writer";
 
@@ -39,10 +39,18 @@ final class UpgradeWriter {
         });
     }
 
-    /** Restarts the guest, which converts its volume to a mirror. Then kills its host. */
-    void convertAndFailOver(Member host, Member asked) {
+    void restart(Member asked) {
+        stop(asked);
+        start(asked);
+    }
+
+    void stop(Member asked) {
         requireProgress(asked);
         cluster.run(asked, "stop", VM);
+    }
+
+    /** Starts the guest, and checks that it has all flushed numbers. */
+    void start(Member asked) {
         cluster.run(asked, "start", VM);
         LocalCluster.await(
                 "the volume is a healthy mirror", UpgradeCluster.START_MS, () -> cluster.get(asked, "/volumes/ledger")
@@ -51,7 +59,12 @@ final class UpgradeWriter {
                         .equals("healthy"));
         requireKept(asked, "its restart");
         requireProgress(asked);
-        // Otherwise the check below would read the number that the guest found at the restart above.
+    }
+
+    /** Kills the guest's host, and checks that the guest has all flushed numbers on another. */
+    void failOver(Member host, Member asked) {
+        requireProgress(asked);
+        // Otherwise the check below would read the number that the guest found at its last start.
         require(!isReadyAwayFrom(host, asked), VM + " has left " + host.name() + " during the upgrade");
         LocalCluster.killHost(host);
 

@@ -17,22 +17,18 @@ import java.util.Map;
  * @param home the checkout's directory
  */
 public record Version(Path home, String classPath) {
-    /** The oldest release that must stay compatible. */
-    public static final String FIRST = "0.1a";
+    /** The newest earlier release, from which a cluster is upgraded while it runs. */
+    public static final String LATEST = "0.4";
 
-    /** The release whose public Java types are all kept. */
-    public static final String PREVIOUS = "0.1b";
+    /** The newest release whose cluster must be stopped for an upgrade. */
+    public static final String STOPPED = "0.3";
 
-    /** The newest earlier release. */
-    static final String LATEST = "0.3";
-
-    /** The names of the releases from which a cluster can be upgraded, oldest first. */
-    static final List<String> RELEASED = List.of(FIRST, PREVIOUS, "0.2", LATEST);
+    /** The releases from which {@code soak upgrade} starts, oldest first. */
+    static final List<String> RELEASED = List.of(STOPPED, LATEST);
 
     static final int COMMAND_S = 300;
 
-    private static final Map<String, String> COMMITS =
-            Map.of(FIRST, "3ffc889", PREVIOUS, "99c1a1f", "0.2", "cab40dc", LATEST, "35eb6d87");
+    private static final Map<String, String> COMMITS = Map.of(STOPPED, "35eb6d87", LATEST, "e2f34fb8");
     private static final int GIT_S = 120;
     private static final String ARCHIVE = "-XX:SharedArchiveFile=";
     private static final String HOME = "-Dstardust.home=";
@@ -57,7 +53,7 @@ public record Version(Path home, String classPath) {
         return new Version(folder.toAbsolutePath(), Files.readString(classPath).strip());
     }
 
-    /** Returns a release, such as {@link #FIRST}, from the user's cache. The first use builds it, which takes minutes. */
+    /** Returns a release, such as {@link #LATEST}, from the user's cache. The first use builds it, which takes minutes. */
     public static Version released(String release) throws IOException {
         ReleaseCache cache =
                 new ReleaseCache(Installation.home(), BuildCache.folder().resolve("releases"));

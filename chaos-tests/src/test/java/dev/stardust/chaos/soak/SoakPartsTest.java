@@ -29,10 +29,10 @@ class SoakPartsTest {
     @Test
     void upgradePartsHaveVersionNamesAndAlsoAcceptCommits() throws IOException {
         List<SoakPart> parts = SoakParts.of(Cli.home());
-        assertEquals(List.of("0.1a", "0.1b", "0.2", "0.3"), selected(parts, "upgrade"));
-        assertEquals("upgrade-0.2", PartsCommand.named(parts, "upgrade-0.2").name());
+        assertEquals(List.of("0.3", "0.4"), selected(parts, "upgrade"));
+        assertEquals("upgrade-0.4", PartsCommand.named(parts, "upgrade-0.4").name());
         assertEquals(
-                "upgrade-0.1b", PartsCommand.named(parts, "upgrade-99c1a1f").name());
+                "upgrade-0.3", PartsCommand.named(parts, "upgrade-35eb6d87").name());
     }
 
     @Test
@@ -83,7 +83,7 @@ class SoakPartsTest {
     @Test
     void coreHasTheLastReleaseAndTheExampleApplication() throws IOException {
         List<SoakPart> core = new PartsCommand.Core().parts(Cli.home());
-        assertEquals("upgrade-0.3", PartsCommand.named(core, "upgrade-35eb6d87").name());
+        assertEquals("upgrade-0.4", PartsCommand.named(core, "upgrade-e2f34fb8").name());
         assertEquals(List.of("migrate"), selected(core, "kvm"));
         assertEquals(List.of("dev.stardust.chaos.linux.ComposeShopTest"), selected(core, "tests"));
     }

@@ -8,7 +8,7 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * The data keys that this process holds, by directory. As with fscrypt, encryption is a property of the directory:
- * disk layers, outboxes and VM records below it are encrypted, whichever code creates them. Thread safe.
+ * disk layers and VM records below it are encrypted, whichever code creates them. Thread safe.
  */
 public final class Keyring {
     private static final Map<Path, DataKey> KEYS = new ConcurrentHashMap<>();

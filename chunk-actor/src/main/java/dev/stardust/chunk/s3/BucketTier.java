@@ -32,7 +32,6 @@ import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -63,7 +62,7 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
     private final DownloadSpace space;
     private final String cluster;
     private final Function<String, Bucket> opener;
-    private final BooleanSupplier allHostsReadBuckets;
+
     private final Map<String, Bucket> buckets = new ConcurrentHashMap<>();
     private final Map<List<String>, PackRepository> repositories = new ConcurrentHashMap<>();
     private final Lane transfers = Background.shared().lane("bucket-transfer", Lane.UNLIMITED);
@@ -90,15 +89,14 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
      * Starts the background work.
      *
      * @param url this host's L4, if it has one
-     * @param allHostsReadBuckets whether no host runs a version that could not read an evicted chunk
+     *
      */
     public BucketTier(
             ChunkNode node,
             Registry registry,
             String cluster,
             Optional<BucketUrl> url,
-            Function<String, Bucket> opener,
-            BooleanSupplier allHostsReadBuckets) {
+            Function<String, Bucket> opener) {
         this.node = node;
         this.registry = registry;
         this.state = new BucketState(registry);
@@ -106,7 +104,7 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
                 registry, node.host(), () -> node.store().mover().homePath().toFile());
         this.cluster = cluster;
         this.opener = opener;
-        this.allHostsReadBuckets = allHostsReadBuckets;
+
         tier = url.map(l4 -> new BucketEntry(Role.TIER, l4.toString(), cluster, ""))
                 .orElse(null);
         uploader = tier == null ? null : new Uploader(node, repository(tier));
@@ -234,9 +232,8 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
 
     @Override
     public Set<ChunkId> evictable(Collection<ChunkId> ids) throws IOException {
-        if (tier == null
-                || !allHostsReadBuckets.getAsBoolean()
-                || ids.stream().noneMatch(repository(tier).index()::contains)) {
+        if (tier == null || ids.stream().noneMatch(repository(tier).index()::contains)) {
+
             return Set.of();
         }
         state.register(tier);

@@ -3,7 +3,6 @@ package dev.stardust.chunk.volume;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestPart;
-import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.DurableFolder;
 import dev.stardust.cluster.file.AtomicWrite;
@@ -21,7 +20,6 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.BooleanSupplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -49,8 +47,6 @@ public final class SharedMaps {
 
     /** The parts of the maps that are being written or refreshed. */
     private final List<List<ManifestPart>> busy = new ArrayList<>();
-
-    private volatile BooleanSupplier hasOlderReaders = () -> false;
 
     public SharedMaps(ChunkStore store) {
         this.store = store;
@@ -122,12 +118,7 @@ public final class SharedMaps {
     }
 
     private boolean getsParts(Manifest manifest) {
-        return manifest.isLarge() && (manifest.count() > ManifestStore.MAX_EXTENTS || !hasOlderReaders.getAsBoolean());
-    }
-
-    /** Writes maps without parts while the condition holds, because a worker of an older version cannot read parts. */
-    public void writeWholeMapsWhile(BooleanSupplier condition) {
-        hasOlderReaders = condition;
+        return manifest.isLarge();
     }
 
     /** Checks the file again, so that a damaged map is replaced. */

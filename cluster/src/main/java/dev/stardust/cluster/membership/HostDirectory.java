@@ -5,7 +5,6 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.MissingNode;
 import dev.stardust.cluster.protocol.ClusterMessage;
-import dev.stardust.cluster.protocol.WireVersion;
 import dev.stardust.cluster.registry.Entry;
 import dev.stardust.cluster.registry.Registry;
 import java.util.Comparator;
@@ -58,15 +57,6 @@ public final class HostDirectory implements HostVerdicts {
                         || hostAt(address.artery())
                                 .filter(other -> !other.equals(hostId) && alive(other))
                                 .isEmpty());
-    }
-
-    /** Returns the {@link WireVersion} of a host's node, as far as this node knows. */
-    public int speaks(String hostId) {
-        return registry.now()
-                .get(HOSTS + hostId)
-                .map(HostDirectory::read)
-                .map(host -> host.path("speaks").asInt(WireVersion.FIRST))
-                .orElse(WireVersion.CURRENT);
     }
 
     /** Returns a host's name for messages, or its id if the host is unknown. */

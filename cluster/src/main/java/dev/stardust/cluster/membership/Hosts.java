@@ -4,7 +4,6 @@ import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.protocol.WireVersion;
 import java.time.Duration;
 import java.util.Map;
 import java.util.Objects;
@@ -25,29 +24,17 @@ import org.apache.pekko.actor.typed.javadsl.AskPattern;
 public final class Hosts {
     private final Supplier<ActorSystem<?>> system;
     private final HostDirectory directory;
-    private final Interpreter interpreter;
-    private final Map<ActorSystem<?>, Set<Runnable>> open = new ConcurrentHashMap<>();
 
-    /** Translates messages for nodes with an older {@link WireVersion}. */
-    @FunctionalInterface
-    public interface Interpreter {
-        /**
-         * Returns the actor to which messages for {@code there} must be sent.
-         *
-         * @param name the actor's name under {@code /user}
-         */
-        <M> ActorRef<M> to(ActorSystem<?> system, String name, ActorRef<M> there);
-    }
+    private final Map<ActorSystem<?>, Set<Runnable>> open = new ConcurrentHashMap<>();
 
     /**
      * Creates the client.
      *
      * @param system returns the node's current actor system, which changes after a restart
      */
-    public Hosts(Supplier<ActorSystem<?>> system, HostDirectory directory, Interpreter interpreter) {
+    public Hosts(Supplier<ActorSystem<?>> system, HostDirectory directory) {
         this.system = system;
         this.directory = directory;
-        this.interpreter = interpreter;
     }
 
     /** Returns a host's actor by its name under {@code /user}; dead letters if the host is unknown. */
@@ -56,7 +43,6 @@ public final class Hosts {
         return directory
                 .address(hostId)
                 .map(a -> ActorRefResolver.get(now).<M>resolveActorRef(a.artery() + "/user/" + name))
-                .map(there -> directory.speaks(hostId) < WireVersion.CURRENT ? interpreter.to(now, name, there) : there)
                 .orElseGet(now::deadLetters);
     }
 

@@ -21,7 +21,6 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
-import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
@@ -81,24 +80,6 @@ public final class HostDriver implements WorkerDriver {
     /** Sets how a guest is asked for its free pages, which are not sent. Call before use. */
     public HostDriver skippingFree(Function<String, CompletionStage<byte[]>> pages) {
         copies.freePages = pages;
-        return this;
-    }
-
-    /** Sets whether incoming guests may resume before the commit, which all nodes must support. Call before use. */
-    public HostDriver takingOver(BooleanSupplier allowed) {
-        copies.takesOver = allowed;
-        return this;
-    }
-
-    /** Sets whether exec and attach sessions move with a VM, which all nodes must support. Call before use. */
-    public HostDriver keepingSessions(BooleanSupplier allowed) {
-        copies.keepsSessions = allowed;
-        return this;
-    }
-
-    /** Sets whether paused and sleeping VMs migrate in that state, which all nodes must support. Call before use. */
-    public HostDriver keepingSuspended(BooleanSupplier allowed) {
-        copies.keepsSuspended = allowed;
         return this;
     }
 

@@ -33,7 +33,6 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import org.apache.pekko.actor.typed.ActorRef;
 
@@ -58,10 +57,9 @@ final class LocalVms {
     final ActorRef<HostActor.Command> host;
     final OfferedIndexes indexes;
     boolean encrypts;
-    BooleanSupplier takesOver = () -> false;
-    BooleanSupplier keepsSuspended = () -> false;
+
     Function<String, CompletionStage<Boolean>> wasWoken = vm -> CompletableFuture.completedStage(false);
-    BooleanSupplier keepsSessions = () -> false;
+
     Runnable beforeStream = () -> {};
     Optional<MovingVolumes> volumes = Optional.empty();
     Optional<PageOffers> offers = Optional.empty();
@@ -172,7 +170,7 @@ final class LocalVms {
     }
 
     CompletionStage<?> parkSessions(String vm) {
-        return this.<Boolean>ask(done -> new ParkSessions(vm, keepsSessions.getAsBoolean(), () -> done.complete(true)));
+        return this.<Boolean>ask(done -> new ParkSessions(vm, () -> done.complete(true)));
     }
 
     CompletionStage<?> wake(String vm) {

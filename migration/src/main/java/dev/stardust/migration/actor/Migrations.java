@@ -77,7 +77,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     public record Migrate(Attempt attempt, String spec, Terms terms, ActorRef<Answer> replyTo)
             implements Command, ClusterMessage {
         public Migrate {
-            terms = Objects.requireNonNullElse(terms, Terms.USUAL); // Older nodes do not send this field.
+            terms = Objects.requireNonNullElse(terms, Terms.USUAL);
         }
 
         /** Creates a request with the default options. */
@@ -92,7 +92,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     /**
      * The response to {@link Migrate} or {@link Cancel}. {@code code} is null if the request was accepted.
      *
-     * @param noMigration whether a cancellation found nothing to cancel; older nodes never set it
+     * @param noMigration whether a cancellation found nothing to cancel
      */
     public record Answer(
             ErrorCode code, String message, @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean noMigration)
@@ -263,10 +263,11 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         if (terms.postCopy() && OfferFields.in(m.spec()).diskChunks() == null) {
             m.order()
                     .replyTo()
-                    .tell(new Answer(
-                            ErrorCode.REFUSED,
-                            "cannot migrate VM " + attempt.vm()
-                                    + " by post-copy: an older Stardust started it. Restart it, or omit --post-copy"));
+                    .tell(
+                            new Answer(
+                                    ErrorCode.REFUSED,
+                                    "cannot migrate VM " + attempt.vm()
+                                            + " by post-copy: its worker did not list the chunks of its disks. Try again, or omit --post-copy"));
             return this;
         }
         progress.open(attempt.id(), latestOf(attempt.vm(), attempt.epoch()));

@@ -8,7 +8,7 @@ import dev.stardust.vm.catalog.Json;
 import java.util.Map;
 
 /**
- * Fields that the source adds to the VM's spec in an offer. An older source sets none, and an older target ignores them.
+ * Fields that the source adds to the VM's spec in an offer.
  *
  * @param diskChunks the chunks of the writable disks by position; null if the source's worker can only send all written
  *     blocks

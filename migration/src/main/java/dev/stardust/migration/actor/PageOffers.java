@@ -1,13 +1,9 @@
 package dev.stardust.migration.actor;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.chunk.chunk.ChunkId;
-import dev.stardust.chunk.manifest.ManifestStore;
-import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.migration.actor.OfferedIndexes.Index;
-import dev.stardust.migration.page.KnownPages;
 import dev.stardust.migration.worker.MigrationOps;
 import dev.stardust.vm.actor.LeftMemories;
 import dev.stardust.vm.catalog.Json;
@@ -28,7 +24,6 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BiFunction;
-import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -39,7 +34,7 @@ import org.slf4j.LoggerFactory;
  * <p>The files are kept in the worker's private directory. Otherwise the VM's QEMU could request the pages of other
  * VMs.
  */
-public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor blocking) {
+public record PageOffers(LeftMemories left, Executor blocking) {
     private static final Logger LOG = LoggerFactory.getLogger(PageOffers.class);
     private static final Duration QUICK = Duration.ofSeconds(15);
 
@@ -55,8 +50,6 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
     private static final String INDEX = "pageIndex";
 
     private static final String IN_PLACE = "pagesInPlace";
-    /** The field that an older target sets instead: the id of a BLAKE3 index in the chunk store. */
-    private static final String IN_RING = "knownPages";
 
     private static final Offer NONE = new Offer(null, List.of(), null, false);
 
@@ -156,7 +149,7 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
     CompletionStage<?> send(
             ResolvedSpec vm, RemoteMachine machine, String session, IndexSource target, CompletionStage<?> started) {
         JsonNode told = Json.read(session, JsonNode.class);
-        if (!told.has(INDEX) && !told.has(IN_RING)) {
+        if (!told.has(INDEX)) {
             return started;
         }
         Path folder = folder(machine);
@@ -172,28 +165,19 @@ public record PageOffers(LeftMemories left, Supplier<RingTier> ring, Executor bl
                                 Files.createDirectory(folder).resolve("index")))
                 .thenCompose(known -> started.thenCompose(done -> known == null
                         ? CompletableFuture.completedStage(null)
-                        : machine.request(MigrationOps.SEND_KNOWN, known, QUICK).exceptionally(ofOlderWorker -> {
-                            logNoReuse(machine.name(), ofOlderWorker);
+                        : machine.request(MigrationOps.SEND_KNOWN, known, QUICK).exceptionally(failure -> {
+                            logNoReuse(machine.name(), failure);
                             return null;
                         })))
                 .whenCompleteAsync((done, failure) -> delete(folder), blocking);
     }
 
-    private MigrationOps.Known fetch(JsonNode session, IndexSource target, long guestPages, Path index)
+    private static MigrationOps.Known fetch(JsonNode session, IndexSource target, long guestPages, Path index)
             throws IOException {
-        if (session.has(INDEX)) {
-            Index told = Json.read(session.get(INDEX).toString(), Index.class);
-            IndexDownload.write(target, told, guestPages, index);
-            return new MigrationOps.Known(
-                    index.toString(), told.key(), session.path(IN_PLACE).asBoolean());
-        }
-        ChunkId root = ChunkId.ofHex(session.path(IN_RING).asText());
-        RingTier chunks = ring.get();
-        if (ManifestStore.read(root, chunks).sizeBytes() > KnownPages.MOST_BYTES) {
-            throw new IOException("the target's page index is too large");
-        }
-        chunks.copy(root, index);
-        return new MigrationOps.Known(index.toString());
+        Index told = Json.read(session.get(INDEX).toString(), Index.class);
+        IndexDownload.write(target, told, guestPages, index);
+        return new MigrationOps.Known(
+                index.toString(), told.key(), session.path(IN_PLACE).asBoolean());
     }
 
     private static long pages(ResolvedSpec vm) {

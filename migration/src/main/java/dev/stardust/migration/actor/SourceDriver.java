@@ -2,7 +2,6 @@ package dev.stardust.migration.actor;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.cluster.background.Background;
-import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.retry.RetryPolicy;
@@ -20,14 +19,12 @@ import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.worker.RemoteMachine;
-import dev.stardust.vm.worker.WorkerException;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 
@@ -107,7 +104,7 @@ final class SourceDriver {
         return was == null || was.machine().equals(copies.workers.machine(vm));
     }
 
-    /** An older worker does not know the request, and sends all written blocks. */
+    /** If the request fails, the worker sends all written blocks. */
     private CompletionStage<String> withDiskChunks(String vm, String offer) {
         return copies.workers
                 .machine(vm)
@@ -118,7 +115,7 @@ final class SourceDriver {
 
     private SuspendedOffer stateOf(VmRecord vm) {
         SuspendedOffer state = SuspendedOffer.of(vm);
-        if (vm.state() != VmState.RUNNING && (state.suspended() == null || !copies.keepsSuspended.getAsBoolean())) {
+        if (vm.state() != VmState.RUNNING && state.suspended() == null) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
                     "VM " + vm.name() + " is " + vm.state().label()
@@ -129,13 +126,7 @@ final class SourceDriver {
 
     CompletionStage<?> pace(Attempt attempt, int mibPerSecond) {
         return copies.machine(attempt)
-                .request(MigrationOps.SEND_PACE, new MigrationOps.Pace(mibPerSecond), LocalVms.QUICK)
-                .exceptionally(failure -> {
-                    throw new IllegalStateException(
-                            "cannot limit the bandwidth: the VM's worker does not support it. If an older Stardust"
-                                    + " started the VM, restart the VM and try again",
-                            failure);
-                });
+                .request(MigrationOps.SEND_PACE, new MigrationOps.Pace(mibPerSecond), LocalVms.QUICK);
     }
 
     boolean isQueued(Attempt attempt) {
@@ -152,16 +143,7 @@ final class SourceDriver {
         Attempt attempt = command.attempt();
         RemoteMachine machine = machineAt(attempt.vm(), attempt.epoch());
         copies.beforeStream.run();
-        CompletionStage<?> able = !copies.encrypts
-                ? CompletableFuture.completedStage(null)
-                : machine.request(MigrationOps.SEALS, Map.of(), LocalVms.QUICK).exceptionally(failure -> {
-                    throw new IllegalStateException(
-                            "cannot encrypt the migration: the VM's worker does not support it. If an older Stardust"
-                                    + " started the VM, restart the VM and try again",
-                            failure);
-                });
-        CompletionStage<?> started = able.thenCompose(
-                        known -> copies.step(attempt.vm(), new VmEvent.OutgoingBegun(attempt.id()), null))
+        CompletionStage<?> started = copies.step(attempt.vm(), new VmEvent.OutgoingBegun(attempt.id()), null)
                 .thenCompose(begun -> requireStateAsOffered(command))
                 .thenCompose(same -> machine.setTag(MigrationTag.outgoing(Json.write(attempt))))
                 .thenCompose(tagged -> reserveMemory(attempt))
@@ -251,17 +233,6 @@ final class SourceDriver {
                         "VM " + vm + " has stopped or restarted, or was removed: see 'stardust ps -a'"));
     }
 
-    private static RuntimeException explainThrottleFailure(Throwable failure, WorkerCommand.Round round) {
-        boolean unknown =
-                Causes.of(failure) instanceof WorkerException e && e.code() == WorkerException.Code.BAD_REQUEST;
-        return round.slowing() != null && unknown
-                ? new IllegalStateException(
-                        "not converging: the guest writes to memory too fast, and its worker cannot throttle it"
-                                + " because an older Stardust started the VM. Raise --max-downtime, or restart the VM",
-                        failure)
-                : new CompletionException(Causes.of(failure));
-    }
-
     private static WorkerResult round(JsonNode reply) {
         return new WorkerResult.Round(Json.read(reply.toString(), RoundStats.class));
     }
@@ -346,9 +317,6 @@ final class SourceDriver {
                         MigrationOps.SEND_ROUND,
                         new MigrationOps.Round(command.round(), command.slowing()),
                         LocalVms.LONG)
-                .exceptionally(failure -> {
-                    throw explainThrottleFailure(failure, command);
-                })
                 .thenApply(SourceDriver::round);
     }
 

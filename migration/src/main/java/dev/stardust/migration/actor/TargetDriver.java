@@ -1,7 +1,5 @@
 package dev.stardust.migration.actor;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.MissingNode;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.BlockingTasks;
 import dev.stardust.cluster.protocol.Causes;
@@ -24,7 +22,6 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.start.PostCopyMemory;
 import dev.stardust.vm.worker.MachineInfo;
 import dev.stardust.vm.worker.RemoteMachine;
-import dev.stardust.vm.worker.WorkerException;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -177,8 +174,7 @@ final class TargetDriver {
                         new MigrationOps.ReceiveStart(
                                 copies.aeronFolder.toString(), copies.endpoint, copies.encrypts, known, inPlace),
                         LocalVms.QUICK)
-                .thenApply(reply -> JsonFields.with(
-                        reply.path("session").asText(), MigrationOps.TAKES_OVER, copies.takesOver.getAsBoolean()));
+                .thenApply(reply -> JsonFields.with(reply.path("session").asText(), MigrationOps.TAKES_OVER, true));
     }
 
     CompletionStage<WorkerResult> stopReceiving(Attempt attempt) {
@@ -189,20 +185,10 @@ final class TargetDriver {
         if (machine == null || postCopy(attempt).isPresent()) {
             return CompletableFuture.completedStage(none);
         }
-        return ifKnown(machine, MigrationOps.RECEIVE_STOP)
+        return machine.request(MigrationOps.RECEIVE_STOP, Map.of(), LocalVms.QUICK)
                 .thenCompose(reply -> reply.path("broken").asBoolean()
                         ? machine.destroy().thenApply(gone -> none)
                         : CompletableFuture.completedStage(LocalVms.handedOver(reply)));
-    }
-
-    /** Sends an operation that an old worker does not know and does not need. */
-    private static CompletionStage<JsonNode> ifKnown(RemoteMachine machine, String operation) {
-        return machine.request(operation, Map.of(), LocalVms.QUICK).exceptionally(failure -> {
-            if (Causes.of(failure) instanceof WorkerException e && e.code() == WorkerException.Code.UNKNOWN_OP) {
-                return MissingNode.getInstance();
-            }
-            throw new CompletionException(Causes.of(failure));
-        });
     }
 
     /**
@@ -229,7 +215,7 @@ final class TargetDriver {
                             .markStarted(attempt.vm())
                             .thenCompose(marked ->
                                     paused ? CompletableFuture.completedStage(null) : resumeUnlessExited(machine))
-                            .thenCompose(runs -> ifKnown(machine, MigrationOps.RECEIVE_SETTLE))
+                            .thenCompose(runs -> machine.request(MigrationOps.RECEIVE_SETTLE, Map.of(), LocalVms.QUICK))
                             .thenCompose(settled -> machine.place(command.epoch(), ""))
                             .thenCompose(placed -> copies.stepIfApplies(attempt.vm(), arrived, now))
                             .thenAccept(reply -> {

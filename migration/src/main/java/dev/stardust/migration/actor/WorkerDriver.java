@@ -53,7 +53,7 @@ public interface WorkerDriver {
     }
 
     /**
-     * Returns the progress of an outgoing migration's current round. Fails if the worker is too old or has stopped
+     * Returns the progress of an outgoing migration's current round. Fails if the worker has stopped
      * sending.
      */
     default CompletionStage<RoundSoFar> soFar(Attempt attempt) {

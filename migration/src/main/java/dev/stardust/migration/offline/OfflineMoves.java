@@ -89,14 +89,10 @@ public final class OfflineMoves {
      * @param memory the host memory that each running VM uses
      */
     public record Sizes(Map<String, Long> vms, Map<String, Long> volumes, Map<String, Long> memory)
-            implements ClusterMessage {
-        public Sizes {
-            memory = memory == null ? Map.of() : memory; // Older nodes do not send this field.
-        }
-    }
+            implements ClusterMessage {}
 
     /**
-     * The VMs of a move, and the parts that its stream carries, in order. An older source sends only these.
+     * The VMs of a move, and the parts that its stream carries, in order.
      *
      * @param replyTo the stream for the hashes of the blocks that the target has
      * @param mibPerSecond the bandwidth limit, or 0

@@ -5,7 +5,6 @@ import static dev.stardust.vm.worker.WorkerCodec.fromTree;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.migration.core.RoundSoFar;
 import dev.stardust.migration.core.Slowing;
@@ -119,9 +118,6 @@ public final class MigrationOps {
     public static final String REPLY_ENDPOINT = "replyEndpoint";
     public static final String POST_COPY_PAGES = "postCopyPages";
 
-    /** A capability probe that does nothing. Workers that cannot encrypt a stream reject it. */
-    public static final String SEALS = "migration.seals";
-
     /** The event emitted when a guest is paused for its final round: {@code {"vm": NAME}}. */
     public static final String PAUSED_EVENT = "migration.paused";
 
@@ -143,7 +139,7 @@ public final class MigrationOps {
      * The arguments of {@link #SEND_ROUND}.
      *
      * @param round the round's number, from 1
-     * @param slowing the throttling during the round, which older workers reject; null for none
+     * @param slowing the throttling during the round; null for none
      */
     @RunsIn(BOTH)
     public record Round(int round, @JsonInclude(JsonInclude.Include.NON_NULL) Slowing slowing) {
@@ -187,7 +183,7 @@ public final class MigrationOps {
      * The arguments of {@link #SEND_KNOWN}.
      *
      * @param index the path of a {@link KnownPages} index
-     * @param key the key of the {@link KeyedHasher} that built it, which older workers reject; null for a BLAKE3
+     * @param key the key of the {@link KeyedHasher} that built it; null for a BLAKE3
      *     index
      * @param inPlace whether the target's memory can start as the single file that the index covers; null for a
      *     BLAKE3 index
@@ -244,7 +240,7 @@ public final class MigrationOps {
         MigrationOps ops = new MigrationOps();
         Map<String, WorkerOp> all = new HashMap<>(ops.ofSource());
         all.putAll(ops.ofTarget());
-        all.put(SEALS, (args, vm, events) -> CompletableFuture.completedStage(JsonNodeFactory.instance.objectNode()));
+
         return Map.copyOf(all);
     }
 

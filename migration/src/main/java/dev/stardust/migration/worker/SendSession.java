@@ -114,7 +114,7 @@ final class SendSession {
         this.aeronFolder = aeronFolder;
         this.target = SessionJson.read(session, SessionFields.class);
         this.replicated = vm.disks().stream()
-                .filter(disk -> disk instanceof VolumeBlockBackend volume && volume.isReplicated())
+                .filter(disk -> disk instanceof VolumeBlockBackend volume && volume.isMirrored())
                 .toList();
         this.lane = Background.shared().lane("send-" + vm.name());
     }

@@ -11,7 +11,6 @@ import dev.stardust.ops.api.Caller;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Tokens;
 import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.TokenEntry;
@@ -72,7 +71,6 @@ public record TokenService(Supplier<Catalog> catalog, Supplier<TlsStage> tlsStag
         TokenEntry entry = entry(request, token, by);
         return catalog.get().change("creating token " + name, picture -> {
             requireTls(tlsStage.get(), picture, "named tokens");
-            picture.requireLevel(HostEntry.TEAM_LEVEL);
             if (picture.find(Kind.TOKENS, name).isPresent()) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT,

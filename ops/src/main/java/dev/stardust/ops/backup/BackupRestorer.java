@@ -462,9 +462,6 @@ public final class BackupRestorer {
     }
 
     private CompletionStage<Void> add(Picture picture, VmEntry saved, boolean starts) {
-        if (!starts) {
-            picture.requireLevel(HostEntry.BACKUP_LEVEL);
-        }
         for (VolumeMount mount : saved.spec().extras().volumes()) {
             if (!picture.volumes().containsKey(mount.name())) {
                 return CompletableFuture.failedStage(new ClusterException(

@@ -15,7 +15,6 @@ import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.SecretCheck;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
@@ -64,10 +63,7 @@ public record RestoreChecks(
             return Optional.empty();
         }
         String name = picture.hostName(host);
-        if (picture.hosts().get(host).level() < HostEntry.BACKUP_LEVEL) {
-            return Optional.of(
-                    "host " + name + " runs an older Stardust, which cannot check secrets: upgrade it first");
-        }
+
         VmReply reply = hostDesk.tell(
                         host,
                         vm.name(),
@@ -97,11 +93,7 @@ public record RestoreChecks(
         for (String host : picture.living()) {
             TierQueries.Response tiers =
                     tierService.ask(picture, host, null, List.of()).join();
-            if (tiers.freeBytes() == null) {
-                problems.add("host " + picture.hostName(host)
-                        + " runs an older Stardust, which does not report its free space: upgrade it first");
-                return problems;
-            }
+
             freeBytes += tiers.freeBytes();
         }
         long neededBytes = survey.bytes()

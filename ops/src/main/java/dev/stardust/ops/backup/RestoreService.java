@@ -15,7 +15,6 @@ import dev.stardust.ops.deployment.CloneOverrides;
 import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.resource.Buckets;
 import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.spec.DeployOverrides;
 import java.io.IOException;
@@ -62,7 +61,6 @@ public final class RestoreService {
         RestoreChecks restoreChecks = this.restoreChecks.get();
         EventLog eventLog = this.eventLog.get();
         String url = BucketService.normalize(request.url());
-        catalog.now().requireLevel(HostEntry.STORAGE_LEVEL);
         BackupStore.Listed listed = backups.find(url, request.backup());
         if (!listed.encrypted() && KeyEntries.isEncryptionStarted(registry.now()) && !request.allowUnencrypted()) {
             throw new ClusterException(

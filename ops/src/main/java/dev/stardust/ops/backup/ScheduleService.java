@@ -51,11 +51,9 @@ public record ScheduleService(Supplier<Identity> identity, Supplier<Catalog> cat
                 request.verify(),
                 request.excludedBinds());
         WritableBinds.requireValid(settings.excludedBinds());
-        // Any host may become the leader.
-        catalog.get()
-                .now()
-                .requireLevel(
-                        settings.excludedBinds().isEmpty() ? HostEntry.BACKUP_LEVEL : HostEntry.SAFE_DEFAULTS_LEVEL);
+        if (!settings.excludedBinds().isEmpty()) {
+            catalog.get().now().requireLevel(HostEntry.SAFE_DEFAULTS_LEVEL); // Any host may become the leader.
+        }
         new BackupRepository(identity.get(), catalog.get(), bucketTier.get(), settings.url()).register();
         return changeSchedule(before -> Optional.of(BackupSchedule.of(settings, before, System.currentTimeMillis())));
     }

@@ -162,18 +162,8 @@ public final class BundleReader {
                         requireTrust(file, request);
                         BundleContents contents = decrypt(file, request.key());
                         PackedVm packed = contents.vm();
-                        if (packed.vm().linux() != null && packed.vm().linux().layered()) {
-                            picture.requireLevel(HostEntry.DENSITY_LEVEL);
-                        }
                         if (packed.vm().hypervisor() == Hypervisor.CONTAINER) {
-                            picture.requireLevel(HostEntry.DENSITY_LEVEL);
                             requireMountable(file);
-                        }
-                        if (!packed.vm().boot().files().isEmpty()) {
-                            picture.requireLevel(HostEntry.HANDOVER_LEVEL);
-                        }
-                        if (packed.hasPersistentMemory()) {
-                            picture.requireLevel(HostEntry.PERSISTENT_MEMORY_LEVEL);
                         }
                         boolean trusted = file.signerOf(signers()) != null;
                         PackedVm vm = withSecrets(

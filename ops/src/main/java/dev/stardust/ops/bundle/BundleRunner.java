@@ -18,7 +18,6 @@ import dev.stardust.ops.resource.Bundles;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.snapshot.VmCloner;
-import dev.stardust.ops.snapshot.VmRestorer;
 import dev.stardust.scheduler.actor.Leader;
 import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.vm.actor.HostDesk;
@@ -96,7 +95,6 @@ public final class BundleRunner {
         Picture picture = bundle.picture();
         ResolvedSpec packed = bundle.vm().vm();
         String name = wanted.path("name").asText(packed.name());
-        VmRestorer.requireSnapshotSupport(picture);
         VmCloner.requireFree(picture, name);
         if (wanted.hasNonNull("host")) {
             picture.hostNamed(wanted.path("host").asText());

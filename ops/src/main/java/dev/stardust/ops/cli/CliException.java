@@ -46,7 +46,7 @@ public final class CliException extends RuntimeException {
                 null,
                 error.hasNonNull("detail")
                         ? ApiClient.read(error.get("detail"), ErrorDetail.class)
-                        : LegacyTexts.detail(message));
+                        : ErrorDetail.Kind.OTHER.detail());
     }
 
     public static CliException ofRejectedToken(String message) {

@@ -25,16 +25,15 @@ public record Admission(
         if (!host.matches("[a-z0-9-]{1,60}") || !raft.matches("[^\\s]{1,255}:[0-9]{1,5}")) {
             throw new ClusterException(ErrorCode.USAGE, "a joining node must send a valid host id and Raft address");
         }
+        if (newcomer.level() == null || newcomer.level() < HostEntry.OLDEST_LEVEL) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "cannot join: this node runs Stardust 0.3 or older. Install the cluster's version on its host first");
+        }
         Catalog catalog = this.catalog.get();
         RaftRegistry registry = this.registry.get();
         if (!catalog.now().hosts().containsKey(host)) {
             requireSameEncryption(registry, encryption.get(), newcomer);
-            if (!catalog.now().all(Kind.MIRRORS).isEmpty()
-                    && (newcomer.level() == null || newcomer.level() < HostEntry.MIRROR_LEVEL)) {
-                throw new ClusterException(
-                        ErrorCode.REFUSED,
-                        "cannot join: this node's version cannot keep the cluster's replicated volumes safe. Upgrade it first");
-            }
         }
         return new HostNames(catalog)
                 .reserve(newcomer.name() == null ? "" : newcomer.name(), host)
@@ -55,8 +54,7 @@ public record Admission(
         }
         if (!Boolean.TRUE.equals(newcomer.encrypted())) {
             throw new ClusterException(
-                    ErrorCode.REFUSED,
-                    "cannot join an encrypted cluster: upgrade this node, and start it with --master-key-file");
+                    ErrorCode.REFUSED, "cannot join an encrypted cluster: start this node with --master-key-file");
         }
     }
 }

@@ -6,7 +6,6 @@ import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.ops.resource.Upkeep;
 import dev.stardust.ops.store.StoreChecks;
 import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VmEntry;
 import java.time.Duration;
@@ -29,7 +28,6 @@ record ClusterCheck(Catalog catalog, Hosts actors) {
     CompletionStage<Upkeep.Check> run() {
         String id = UUID.randomUUID().toString();
         return catalog.current().thenCompose(picture -> {
-            picture.requireLevel(HostEntry.RESILIENCE_LEVEL);
             List<CompletableFuture<Upkeep.HostCheck>> hosts = picture.hosts().keySet().stream()
                     .sorted(Comparator.comparing(picture::hostName))
                     .map(host -> check(picture, host, id).toCompletableFuture())

@@ -44,9 +44,7 @@ public record ClusterSettings(Supplier<Catalog> catalog, Supplier<RaftRegistry> 
                             picture -> NetworkClaims.setSubnet(
                                     picture, subnet, new Setting(setting.label(), subnet.toString())));
         }
-        if (setting.levelFor(value) > 0) {
-            catalog.get().now().requireLevel(setting.levelFor(value));
-        }
+
         return catalog.get()
                 .change(
                         "setting " + setting.label(),

@@ -23,7 +23,6 @@ import dev.stardust.vm.catalog.Picture;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
 import java.util.Set;
@@ -122,11 +121,8 @@ public record ClusterStatus(
         if (picture.find(Kind.SETTINGS, Kind.SECURED_BY).isEmpty()) {
             return null;
         }
-        // An older version reports no stage. If it is alive while this node rejects plain text, it must be using TLS.
-        Set<String> secure = tlsStage.takesPlainText() ? Set.of() : picture.living();
-        List<Nodes.Switching> behind = picture.hosts().entrySet().stream()
-                .filter(host -> host.getValue().tls() != null || !secure.contains(host.getKey()))
-                .map(Map.Entry::getValue)
+
+        List<Nodes.Switching> behind = picture.hosts().values().stream()
                 .filter(host -> host.tlsStage().takesPlainText())
                 .map(host -> new Nodes.Switching(host.name(), host.tlsStage().label()))
                 .sorted(Comparator.comparing(Nodes.Switching::host))

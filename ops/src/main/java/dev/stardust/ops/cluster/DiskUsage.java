@@ -9,7 +9,6 @@ import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.ops.resource.Usage;
 import dev.stardust.vm.catalog.BaseEntry;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.LowSpace;
 import dev.stardust.vm.catalog.Picture;
@@ -97,8 +96,7 @@ final class DiskUsage {
             if (!picture.living().contains(id)) {
                 warnings.add("host " + host.name() + " is not counted: it "
                         + picture.stateOf(id).words());
-            } else if (host.level() < HostEntry.STORAGE_LEVEL) {
-                warnings.add("host " + host.name() + " is not counted: it runs an older version of Stardust");
+
             } else {
                 asked.put(
                         host.name(),

@@ -13,7 +13,6 @@ import dev.stardust.scheduler.placement.DrainPlan;
 import dev.stardust.scheduler.placement.MovePlan;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.OfflineMove;
 import dev.stardust.vm.catalog.Picture;
 import java.time.Duration;
@@ -33,7 +32,6 @@ public record DrainEstimates(Supplier<Catalog> catalog, Supplier<Hosts> actors, 
         HostDesk hostDesk = this.hostDesk.get();
         return catalog.get().current().thenCompose(picture -> {
             String host = picture.hostNamed(name);
-            picture.requireLevel(HostEntry.OFFLINE_MOVE_LEVEL);
             if (!picture.living().contains(host)) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,

@@ -3,7 +3,6 @@ package dev.stardust.ops.cluster;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.ops.resource.Usage;
 import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
@@ -24,8 +23,7 @@ record FileSystemUsage(Supplier<Catalog> catalog, Supplier<Hosts> actors) {
     public CompletionStage<Usage.FileSystem[]> list() {
         Picture picture = catalog.get().now();
         List<CompletableFuture<List<Usage.FileSystem>>> reports = picture.hosts().keySet().stream()
-                .filter(host -> picture.living().contains(host)
-                        && picture.hosts().get(host).level() >= HostEntry.SIZES_LEVEL)
+                .filter(picture.living()::contains)
                 .map(host -> ask(picture, host).toCompletableFuture())
                 .toList();
         return CompletableFuture.allOf(reports.toArray(CompletableFuture[]::new))

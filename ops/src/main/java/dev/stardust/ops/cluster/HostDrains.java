@@ -16,7 +16,6 @@ import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.DiskReplicas;
 import dev.stardust.vm.catalog.DrainEntry;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.MoveEntry;
 import dev.stardust.vm.catalog.Picture;
@@ -38,10 +37,6 @@ public record HostDrains(Supplier<Catalog> catalog, Supplier<Hosts> actors, Supp
         return catalog.get()
                 .change("draining " + name, picture -> {
                     String host = picture.hostNamed(name);
-                    picture.requireUpgraded();
-                    if (allowRestart) {
-                        picture.requireLevel(HostEntry.OFFLINE_MOVE_LEVEL);
-                    }
                     DrainEntry before = picture.find(Kind.DRAINS, host).orElse(new DrainEntry(null));
                     DrainEntry timed = seconds == null
                             ? before
@@ -163,8 +158,7 @@ public record HostDrains(Supplier<Catalog> catalog, Supplier<Hosts> actors, Supp
             Picture picture, String host, DrainPlan.Step step, String reservation) {
         return picture.find(Kind.BOOKINGS, reservation)
                 .or(() -> picture.find(Kind.MIGRATIONS, reservation))
-                .filter(move ->
-                        step.fate() == DrainPlan.Fate.MOVING && picture.allHaveLevel(HostEntry.OFFLINE_MOVE_LEVEL))
+                .filter(move -> step.fate() == DrainPlan.Fate.MOVING)
                 .map(move -> MigrationClient.progress(
                                 actors.get(), host, move.attempt(), "reading the progress of a move")
                         .handle((progress, failure) -> failure != null || progress.going() == null

@@ -5,7 +5,6 @@ import dev.stardust.ops.load.MemoryQueries;
 import dev.stardust.ops.resource.Nodes.Memory;
 import dev.stardust.ops.resource.Stats;
 import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.memory.VmMemory;
 import dev.stardust.vm.worker.HostMemory;
@@ -35,7 +34,7 @@ public record MemoryUsage(
     private CompletionStage<Stats.VmMemoryUse[]> askHosts(Picture picture) {
         Map<String, CompletableFuture<Map<String, VmMemory>>> hosts = new HashMap<>();
         picture.hosts().forEach((id, host) -> {
-            if (picture.living().contains(id) && host.level() >= HostEntry.DENSITY_LEVEL) {
+            if (picture.living().contains(id)) {
                 hosts.put(
                         id,
                         MemoryQueries.ofHost(actors.get(), id)

@@ -10,7 +10,6 @@ import dev.stardust.ops.input.Names;
 import dev.stardust.ops.resource.Tiers;
 import dev.stardust.ops.tier.TierQueries;
 import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.TierPin;
 import dev.stardust.vm.spec.VolumeMount;
@@ -59,11 +58,9 @@ public record TierService(Supplier<Catalog> catalog, Supplier<Hosts> actors) {
     }
 
     public CompletableFuture<TierQueries.Response> ask(Picture picture, String host, String vm, List<String> volumes) {
-        if (!picture.living().contains(host) || picture.hosts().get(host).level() < HostEntry.STORAGE_LEVEL) {
-            return CompletableFuture.failedFuture(new ClusterException(
-                    ErrorCode.REFUSED,
-                    "host " + picture.hostName(host)
-                            + (picture.living().contains(host) ? " has no storage tiers: upgrade it" : " is down")));
+        if (!picture.living().contains(host)) {
+            return CompletableFuture.failedFuture(
+                    new ClusterException(ErrorCode.REFUSED, "host " + picture.hostName(host) + " is down"));
         }
         return actors.get()
                 .<TierQueries.Query, TierQueries.Response>ask(
@@ -83,7 +80,6 @@ public record TierService(Supplier<Catalog> catalog, Supplier<Hosts> actors) {
 
     public CompletionStage<Tiers.Pin> setPin(String name, boolean pinned) {
         return catalog.get().change("changing the pin of " + Names.printable(name), picture -> {
-            picture.requireLevel(HostEntry.STORAGE_LEVEL);
             List<TierPin> matches = TierPin.meanings(name)
                     .filter(pin ->
                             pinned ? pin.exists(picture) : TierPin.all(picture).contains(pin))

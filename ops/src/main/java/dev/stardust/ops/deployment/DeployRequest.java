@@ -2,7 +2,6 @@ package dev.stardust.ops.deployment;
 
 import dev.stardust.ops.compose.MergedFile;
 import dev.stardust.ops.input.SpecParser;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.spec.DeployOverrides;
@@ -40,7 +39,6 @@ record DeployRequest(
      * dependencies that the deployment lacks. The result is the next revision, so the history shows what runs.
      */
     static DeployRequest only(Picture picture, DeploymentSpec file, String text, Revision given, Set<String> entries) {
-        picture.requireLevel(HostEntry.SERVICES_LEVEL);
         Revision last = Optional.ofNullable(Revision.all(picture, file.name()).lastEntry())
                 .map(Map.Entry::getValue)
                 .orElse(null);

@@ -10,7 +10,6 @@ import dev.stardust.ops.input.Names;
 import dev.stardust.ops.resource.Deployments.Limits;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Quota;
 import dev.stardust.vm.catalog.Revision;
@@ -29,7 +28,6 @@ public record DeploymentChanges(Supplier<Catalog> catalog, DeploymentService dep
     private CompletionStage<NavigableMap<Integer, Revision>> history(String name) {
         return catalog.get().current().thenApply(picture -> {
             picture.require(Kind.DEPLOYMENTS, "deployment", name);
-            picture.requireUpgraded();
             NavigableMap<Integer, Revision> all = Revision.all(picture, name);
             if (all.isEmpty()) {
                 throw new ClusterException(
@@ -62,7 +60,6 @@ public record DeploymentChanges(Supplier<Catalog> catalog, DeploymentService dep
 
     public CompletionStage<Plan> promote(String name, Job job) {
         return history(name).thenCompose(all -> {
-            catalog.get().now().requireLevel(HostEntry.APPLICATION_LEVEL);
             return deployments.starter().release(name, false, job::partial);
         });
     }
@@ -141,7 +138,6 @@ public record DeploymentChanges(Supplier<Catalog> catalog, DeploymentService dep
                     ErrorCode.USAGE, "a quota cannot be negative: use a positive number, or 0 for no limit");
         }
         return catalog.get().change("setting the quota of " + name, picture -> {
-            picture.requireUpgraded();
             Quota before = picture.find(Kind.QUOTAS, name).orElse(new Quota(0, 0));
             Quota quota = new Quota(
                     Objects.requireNonNullElse(wanted.vms(), before.vms()),

@@ -25,7 +25,7 @@ import dev.stardust.vm.catalog.Revision;
 import dev.stardust.vm.catalog.RevisionImages;
 import dev.stardust.vm.spec.DeployOverrides;
 import dev.stardust.vm.spec.DeploymentSpec;
-import dev.stardust.vm.spec.LegacyReplicaGroups;
+import dev.stardust.vm.spec.VmSpec;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -38,7 +38,6 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /** Validates, plans and deploys deployment files. */
 public record DeploymentService(
@@ -149,7 +148,6 @@ public record DeploymentService(
             if (!keeps) {
                 return CompletableFuture.completedStage(told);
             }
-            wanted.picture().requireUpgraded();
             revision.text(); // Rejects a file that is too large to store.
             String lease = "plan-" + plan.id();
             return catalog.get()
@@ -229,10 +227,7 @@ public record DeploymentService(
     /** Starts the VMs of the current revision as they are. A request that scales every entry to its present size does that. */
     CompletionStage<Plan> start(Revision revision, Job job) {
         DeploymentSpec spec = withoutCanary(revision);
-        // A leader of 0.3 looks for the group that it guesses.
-        Set<String> entries = spec.vms().stream()
-                .flatMap(vm -> Stream.of(vm.replicaGroup(), LegacyReplicaGroups.guess(vm.name())))
-                .collect(Collectors.toSet());
+        Set<String> entries = spec.vms().stream().map(VmSpec::replicaGroup).collect(Collectors.toSet());
         return deploy(
                 new DeployRequest(spec, revision, null, entries, Set.of(), Resolved::withoutShrinking),
                 "",

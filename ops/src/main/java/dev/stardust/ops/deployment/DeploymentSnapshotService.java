@@ -14,7 +14,6 @@ import dev.stardust.scheduler.snapshot.DeploymentSnapshotter;
 import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.DeploymentSnapshot;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.SnapshotEntry;
@@ -125,7 +124,6 @@ public record DeploymentSnapshotService(
         }
         return catalog.get().change("scheduling the snapshots of " + deployment, picture -> {
             picture.require(Kind.DEPLOYMENTS, "deployment", deployment);
-            picture.requireLevel(HostEntry.CLONES_LEVEL);
             return new Change<>(
                     List.of(picture.unchanged(Kind.DEPLOYMENTS, deployment)),
                     List.of(

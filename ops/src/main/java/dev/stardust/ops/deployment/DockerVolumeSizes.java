@@ -1,6 +1,5 @@
 package dev.stardust.ops.deployment;
 
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.VmSpec;
@@ -21,9 +20,7 @@ final class DockerVolumeSizes {
 
     /** @param entries the resolved VMs, in the order of {@code file} */
     static List<VmEntry> applied(Picture picture, List<VmSpec> file, List<VmEntry> entries) {
-        if (!picture.allHaveLevel(HostEntry.SIZES_LEVEL)) {
-            return entries;
-        }
+
         Set<String> sized = new HashSet<>();
         entries.stream()
                 .flatMap(vm -> vm.spec().extras().volumes().stream())

@@ -171,26 +171,8 @@ public record SpecResolver(
                                     .flatMap(vm -> HostEntry.levelsFor(vm.spec()).stream())
                                     .distinct()
                                     .forEach(picture::requireLevel);
-                            if (entries.stream()
-                                    .anyMatch(vm -> vm.ruled().startup() != null
-                                            || vm.ruled().freshDisk() != null
-                                            || vm.ruled().pruneReplicas() != null)) {
-                                picture.requireLevel(HostEntry.APPLICATION_LEVEL);
-                            }
-                            if (entries.stream().anyMatch(vm -> vm.ruled().minCopies() != null)) {
-                                picture.requireLevel(HostEntry.MIRROR_LEVEL);
-                            }
-                            if (entries.stream()
-                                    .anyMatch(vm -> vm.ruled().schedule() != null
-                                            || vm.ruled().recreate() != null)) {
-                                picture.requireLevel(HostEntry.SERVICES_LEVEL);
-                            }
                             List<DiskResize> resizes =
                                     deployment.isEmpty() ? List.of() : disks.resizes(picture, spec, entries);
-                            if (resizes.stream()
-                                    .anyMatch(resize -> resize.to() != null)) { // An older node would ignore it.
-                                picture.requireLevel(HostEntry.VM_TRACKING_LEVEL);
-                            }
                             return new Resolved(picture, forAnyLeader(picture, entries), resizes, LiveChanges.NONE);
                         },
                         io);

@@ -164,7 +164,7 @@ public record VmStarter(
     /** Starts or recreates individual VMs without deploying a file. */
     public CompletionStage<Plan> start(Picture picture, List<VmEntry> wanted, DeployOptions options, Job job) {
         wanted.forEach(vm -> SpecRights.require(job.caller(), vm.spec()));
-        if (!options.back() || !picture.allHaveLevel(HostEntry.VM_TRACKING_LEVEL)) {
+        if (!options.back()) {
             return submit("", new Resolved(picture, wanted), options, job::partial);
         }
         return CompletableFuture.supplyAsync(

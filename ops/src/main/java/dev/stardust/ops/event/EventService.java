@@ -6,6 +6,7 @@ import dev.stardust.ops.resource.EventStream;
 import dev.stardust.ops.resource.Upkeep;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.upgrade.OldValues;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -66,7 +67,9 @@ public record EventService(Supplier<Catalog> catalog, HostEventLogs logs) {
                         for (Happening event : page.events()) {
                             Upkeep.Event described = describe(event, picture.hostName(host));
                             events.add(described);
-                            if (event.aboutVm() == null ? LegacyEvents.isVmRequest(event) : event.aboutVm()) {
+                            if (event.aboutVm() == null
+                                    ? OldValues.isVmRequest(event.kind(), event.name(), event.text())
+                                    : event.aboutVm()) {
                                 vmRequests.add(described);
                             }
                         }

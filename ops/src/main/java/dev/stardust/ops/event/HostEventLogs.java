@@ -5,7 +5,6 @@ import dev.stardust.cluster.event.EventDesk.Page;
 import dev.stardust.cluster.event.EventWatch;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import java.time.Duration;
@@ -98,29 +97,24 @@ public final class HostEventLogs implements EventFollower.Logs {
 
     private void watch(String host, long after, Page page) {
         Hosts actors = this.actors.get();
-        if (catalog.get()
-                .now()
-                .find(Kind.HOSTS, host)
-                .filter(entry -> entry.level() >= HostEntry.DASHBOARD_LEVEL)
-                .isPresent()) {
-            long waitMs = Math.max(MIN_WAIT_MS, WAIT_PER_HOST_MS * hosts().size());
-            CompletableFuture<Boolean> changed = actors.<EventWatch.Await, EventWatch.Latest>ask(
-                            host,
-                            EventWatch.NAME,
-                            TIMEOUT.plusMillis(waitMs),
-                            "waiting for events",
-                            replyTo -> new EventWatch.Await(page.upTo(), waitMs, replyTo))
-                    .handle((latest, failure) -> failure != null || latest.number() != page.upTo())
-                    .toCompletableFuture();
-            watched.put(host, new Watched(after, page, changed));
-        }
+
+        long waitMs = Math.max(MIN_WAIT_MS, WAIT_PER_HOST_MS * hosts().size());
+        CompletableFuture<Boolean> changed = actors.<EventWatch.Await, EventWatch.Latest>ask(
+                        host,
+                        EventWatch.NAME,
+                        TIMEOUT.plusMillis(waitMs),
+                        "waiting for events",
+                        replyTo -> new EventWatch.Await(page.upTo(), waitMs, replyTo))
+                .handle((latest, failure) -> failure != null || latest.number() != page.upTo())
+                .toCompletableFuture();
+        watched.put(host, new Watched(after, page, changed));
     }
 
     /** Sends an {@link EventDesk.Read}. The result is null if the host does not respond. */
     CompletableFuture<Page> fetch(String host, long after, String name) {
         Hosts actors = this.actors.get();
         Picture picture = catalog.get().now();
-        if (!picture.living().contains(host) || !picture.isUpgraded(host)) {
+        if (!picture.living().contains(host)) {
             return CompletableFuture.completedFuture(null);
         }
         return actors.<EventDesk.Read, Page>ask(

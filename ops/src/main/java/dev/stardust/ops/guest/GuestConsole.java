@@ -9,16 +9,12 @@ import dev.stardust.vm.actor.ConsolePart;
 import dev.stardust.vm.actor.GuestRequest;
 import dev.stardust.vm.actor.LogPart;
 import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.HostEntry;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Reads a guest's log, and exchanges bytes with its console. */
 public record GuestConsole(Supplier<Catalog> catalog, Supplier<VmClient> vmClient) {
     public CompletionStage<Log> log(String vm, long offset, boolean timed) {
-        if (timed) {
-            catalog.get().now().requireLevel(HostEntry.SERVICES_LEVEL);
-        }
         return vmClient.get()
                 .<LogPart>ask(
                         vm,
@@ -32,7 +28,6 @@ public record GuestConsole(Supplier<Catalog> catalog, Supplier<VmClient> vmClien
     }
 
     public CompletionStage<Log> seekLog(String vm, long sinceMs) {
-        catalog.get().now().requireLevel(HostEntry.VM_TRACKING_LEVEL); // An older host would ignore the time.
         return vmClient.get()
                 .<LogPart>ask(
                         vm,

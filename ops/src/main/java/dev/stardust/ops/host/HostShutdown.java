@@ -21,7 +21,6 @@ import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.DiskReplicas;
 import dev.stardust.vm.catalog.DrainEntry;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Mirrors;
 import dev.stardust.vm.catalog.Picture;
@@ -154,9 +153,8 @@ public final class HostShutdown implements AutoCloseable {
     private Nodes.Shutdown outcome(Set<String> running, Set<String> asked, Set<String> killed, boolean known) {
         Picture picture = catalog.now();
         Predicate<String> moved = vm -> picture.vms().containsKey(vm) && !picture.isOn(vm, hostId);
-        boolean failovers = known
-                && picture.allHaveLevel(HostEntry.RESILIENCE_LEVEL)
-                && registry.voters().size() >= Fence.LEAST_VOTERS;
+        boolean failovers = known && registry.voters().size() >= Fence.LEAST_VOTERS;
+
         return new Nodes.Shutdown(
                 running.stream().filter(moved).toList(),
                 asked.stream()
@@ -185,25 +183,6 @@ public final class HostShutdown implements AutoCloseable {
             lane.after(RetryPolicy.STEADY.delayMs(), this::recordEventually);
         }
         return done;
-    }
-
-    /** An older node's {@code node ready} deletes only the drain. */
-    private void followDrain() {
-        Picture now = catalog.now();
-        if (now.find(Kind.SHUTDOWNS, hostId).isEmpty()) {
-            return;
-        }
-        if (now.find(Kind.DRAINS, hostId).isEmpty()) {
-            catalog.change(
-                    "cancelling the shutdown of this host",
-                    picture -> new Change<>(
-                            List.of(picture.unchanged(Kind.DRAINS, hostId)),
-                            picture.find(Kind.DRAINS, hostId).isEmpty()
-                                    ? List.of(Kind.SHUTDOWNS.delete(hostId))
-                                    : List.of(),
-                            null));
-        }
-        lane.after(RetryPolicy.STEADY.delayMs(), this::followDrain);
     }
 
     private void requireNotCancelled() {
@@ -244,9 +223,7 @@ public final class HostShutdown implements AutoCloseable {
                     .toCompletableFuture()
                     .orTimeout(REQUEST_TIME.toSeconds(), TimeUnit.SECONDS)
                     .join();
-            if (!recorded) {
-                lane.after(RetryPolicy.STEADY.delayMs(), this::followDrain);
-            }
+            if (!recorded) {}
             recorded = true;
             return true;
         } catch (CompletionException e) {

@@ -39,7 +39,6 @@ public record JobProgress(Supplier<Catalog> catalog, Supplier<HostDesk> hostDesk
             Picture picture = catalog.get().now();
             hostOf(picture, subject)
                     .map(host -> new LongRequests(hostDesk.get(), picture, host, subject))
-                    .filter(LongRequests::reportsProgress)
                     .ifPresent(host -> host.query(job.isCancelled())
                             .thenAccept(report -> show(job, report))
                             .whenComplete((shown, failure) -> follow(job, subject, work)));

@@ -10,8 +10,8 @@ import dev.stardust.ops.tier.GuestChunks;
 import dev.stardust.ops.tier.HostTiers;
 import dev.stardust.vm.actor.FirstReads;
 import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.disk.DiskOps;
 import dev.stardust.vm.disk.MissedExtents;
-import dev.stardust.vm.disk.Outbox;
 import dev.stardust.vm.persistence.save.MemoryOps;
 import dev.stardust.vm.worker.DeviceFault;
 import dev.stardust.vm.worker.DiskOwners;
@@ -31,7 +31,7 @@ public final class WorkerEventRouter implements WorkersListener {
     private volatile ActorRef<Migrations.Command> migrations;
     private final DiskOwners owners;
     private final Map<String, DiskHandler> diskHandlers;
-    private volatile Runnable outbox = () -> {};
+    private volatile Runnable mirrorOpened = () -> {};
     private volatile Consumer<String> memorySaved = vm -> {};
 
     /** All arguments but the first are notified of disk reads that find data missing or corrupt. */
@@ -72,8 +72,8 @@ public final class WorkerEventRouter implements WorkersListener {
         memorySaved = listener;
     }
 
-    public void onOutbox(Runnable look) {
-        outbox = look;
+    public void onMirrorOpened(Runnable listener) {
+        mirrorOpened = listener;
     }
 
     public void to(ActorRef<HostActor.Command> newHost, ActorRef<Migrations.Command> newMigrations) {
@@ -114,8 +114,8 @@ public final class WorkerEventRouter implements WorkersListener {
             MissedExtents.pass(
                     body,
                     (root, extents) -> owners.ifOwner(workerId, root, () -> diskHandler.handle(root, extents, body)));
-        } else if (name.equals(Outbox.EVENT)) {
-            outbox.run();
+        } else if (name.equals(DiskOps.MIRROR_OPENED)) {
+            mirrorOpened.run();
         } else if (name.equals(MemoryOps.SAVED_EVENT)) {
             memorySaved.accept(body.path("vm").asText());
         } else if (to != null && name.equals(MigrationOps.PAUSED_EVENT)) {

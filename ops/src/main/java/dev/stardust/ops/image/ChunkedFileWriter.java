@@ -7,7 +7,6 @@ import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.manifest.RawFile;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.StoredFile;
 import dev.stardust.vm.image.KernelFile;
 import dev.stardust.vm.secureboot.SignedExecutable;
@@ -31,12 +30,11 @@ final class ChunkedFileWriter {
         return new ImageImporter(chunkNode.tier()).importImage(data, true, progress);
     }
 
-    /** Stores a kernel with its signed original, unless the cluster has an older node, which would drop the reference. */
+    /** Stores a kernel with its signed original. */
     StoredFile putKernel(KernelFile kernel, Progress progress) throws IOException {
         StoredFile stored = put(kernel.file(), progress);
-        boolean keep = kernel.original() != null
-                && catalog.now().allHaveLevel(HostEntry.PERSISTENT_MEMORY_LEVEL)
-                && SignedExecutable.isSigned(Files.readAllBytes(kernel.original()));
+        boolean keep = kernel.original() != null && SignedExecutable.isSigned(Files.readAllBytes(kernel.original()));
+
         return keep ? stored.withSignedOriginal(put(kernel.original(), progress).manifest()) : stored;
     }
 

@@ -5,7 +5,6 @@ import dev.stardust.chunk.format.Ext4;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.input.TempDirectory;
 import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.ImageBoot;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -39,7 +38,6 @@ public record FileServerImage(ImageImports imports) {
                     || file.vms().stream().noneMatch(vm -> vm.extras().fileServer())) {
                 return CompletableFuture.completedStage(picture);
             }
-            picture.requireLevel(HostEntry.SERVICES_LEVEL);
             return CompletableFuture.supplyAsync(
                             () -> store(picture), imports.io().get())
                     .thenCompose(stored -> imports.register(FileServers.IMAGE, stored))

@@ -24,7 +24,6 @@ import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.ImageBoot;
 import dev.stardust.vm.catalog.ImageEntry;
 import dev.stardust.vm.catalog.ImageLinux;
@@ -64,7 +63,6 @@ public record ImageCommitter(
         return catalog.get()
                 .current()
                 .thenCompose(picture -> {
-                    picture.requireLevel(HostEntry.DENSITY_LEVEL);
                     picture.requireAlive(vm);
                     if (picture.find(Kind.IMAGES, request.name()).isPresent()) {
                         throw new ClusterException(

@@ -5,7 +5,6 @@ import dev.stardust.chunk.format.KnownLayers;
 import dev.stardust.chunk.oci.Reference;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.ops.api.Caller;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.ImageBoot;
 import dev.stardust.vm.catalog.ImageEntry;
 import dev.stardust.vm.catalog.KernelEntry;
@@ -36,9 +35,7 @@ record LayerChoice(KnownLayers known, String whyFlat) {
                 || (boot.rootType() != null && !boot.rootType().equals(ImageBoot.LAYERS))) {
             return FLAT;
         }
-        if (!picture.allHaveLevel(HostEntry.DENSITY_LEVEL)) {
-            return new LayerChoice(null, "some hosts run an older version of Stardust");
-        }
+
         String name = boot.kernel() == null ? picture.kernels().standard() : boot.kernel();
         KernelEntry kernel = name == null ? null : picture.kernels().byName().get(name);
         if (boot.rootType() == null && kernel != null && !LayerSupport.of(kernel, chunks)) {

@@ -24,7 +24,6 @@ import dev.stardust.ops.resource.Distribution;
 import dev.stardust.ops.resource.Distribution.Pulled;
 import dev.stardust.vm.bundle.Signer;
 import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.ImageEntry;
 import dev.stardust.vm.catalog.ImageLoad;
 import dev.stardust.vm.catalog.ImageOrigin;
@@ -92,9 +91,6 @@ final class PublishedImagePull {
         ImageManifest manifest = repository.manifest(file.manifest());
         PublishedImage published = PublishedImage.parse(manifest.config(), address.name());
         PublishedImage image = published.adaptedTo(picture.kernels());
-        if (image.boot() != null && image.boot().layered()) {
-            picture.requireLevel(HostEntry.DENSITY_LEVEL);
-        }
         Optional<ImageEntry> same = picture.find(Kind.IMAGES, name)
                 .filter(there -> there.manifest().equals(image.disk()) && Objects.equals(there.boot(), image.boot()))
                 .filter(there -> there.origin() != null
@@ -227,7 +223,6 @@ final class PublishedImagePull {
         return request.lazy()
                 && request.archive() == null
                 && ImageAddress.isWeb(source)
-                && picture.allHaveLevel(HostEntry.STORAGE_LEVEL)
                 && download.rawBytes(download.missing(chunks.rest()))
                         > settings.lazyFromBytes() / PublishedImages.WEB_DIVISOR;
     }

@@ -132,7 +132,6 @@ public record Departures(Member member) {
         }
         String host = picture.hostNamed(name);
         requireDown(picture, host);
-        picture.requireUpgraded();
         Held lost = Held.on(picture, host).withoutCopies(picture, host);
         if (!force && picture.find(Kind.REMOVED, host).isEmpty()) {
             lost.requireNone(name, "restart its node, or add --force to delete them with the host");
@@ -329,7 +328,6 @@ public record Departures(Member member) {
     /** Throws if the host cannot leave the cluster in its current state. */
     public static void requireDispensable(Picture picture, String self) {
         String name = picture.hostName(self);
-        picture.requireUpgraded();
         if (picture.hosts().size() == 1) {
             throw new ClusterException(
                     ErrorCode.REFUSED,

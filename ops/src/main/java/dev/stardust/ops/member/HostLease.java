@@ -83,11 +83,12 @@ final class HostLease implements Liveness {
      * @param fence is notified of each renewal; null if fencing is disabled
      * @param beforeReturn runs after the lease has ended, while the cluster still sees this host as dead
      */
-    void acquire(HostEntry entry, Fence fence, Runnable beforeReturn) throws IOException, InterruptedException {
+    void acquire(Picture picture, HostEntry entry, Fence fence, Runnable beforeReturn)
+            throws IOException, InterruptedException {
         String bootId = UUID.randomUUID().toString();
         long ttlMs = ClusterSetting.leaseLength(registry.now()).ttlMs();
         validUntilNs = Fence.nowNs() + TimeUnit.MILLISECONDS.toNanos(ttlMs);
-        Picture picture = Components.await("reading the cluster state", catalog.current());
+
         List<Op> register = new ArrayList<>(ShutdownEntry.end(picture, hostId));
         // Pekko admits no member while the one at the former address is unreachable and not known to be dead.
         picture.find(Kind.HOSTS, hostId)

@@ -59,9 +59,7 @@ public record IncompleteHost(String id, String name, String address, boolean joi
                     return new Change<>(
                             List.of(picture.unchanged(Kind.HOSTS, id)),
                             List.of(Kind.REMOVED.put(id, name), new Op.LeaseEnd(HostNames.leaseOf(id), "removed")),
-                            picture.living().stream()
-                                    .filter(picture::isUpgraded)
-                                    .toList());
+                            List.copyOf(picture.living()));
                 })
                 .thenCompose(heirs -> registry.removePeer(id, heirs));
     }

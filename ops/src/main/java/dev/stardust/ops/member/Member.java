@@ -10,7 +10,6 @@ import dev.stardust.cluster.membership.ClusterNode;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.membership.HostDirectory;
 import dev.stardust.cluster.membership.Hosts;
-import dev.stardust.cluster.protocol.WireVersion;
 import dev.stardust.cluster.registry.LeaseExpirer;
 import dev.stardust.cluster.registry.RaftRegistry;
 import dev.stardust.cluster.security.Credentials;
@@ -32,6 +31,8 @@ import dev.stardust.ops.store.MirrorCheck;
 import dev.stardust.ops.store.StoreChecks;
 import dev.stardust.ops.store.SurplusChunks;
 import dev.stardust.ops.tier.HostTiers;
+import dev.stardust.ops.upgrade.OldNodes;
+import dev.stardust.ops.upgrade.OldWorkers;
 import dev.stardust.scheduler.actor.Leader;
 import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.vm.actor.HostActor;
@@ -63,7 +64,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutorService;
 import java.util.function.Function;
-import java.util.stream.Collectors;
+import java.util.function.Predicate;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
@@ -120,22 +121,17 @@ public final class Member implements AutoCloseable {
         this.credentials = credentials;
         this.directory = new HostDirectory(registry);
         this.catalog = Catalog.of(registry);
-        this.hosts = new Hosts(() -> node.system(), directory, new LegacyNodeProxies());
+        this.hosts = new Hosts(() -> node.system(), directory);
         this.lease = new HostLease(identity.hostId(), registry, catalog);
         this.shutdown = new HostShutdown(identity.hostId(), catalog, registry, lease, hosts, hostDesk());
-    }
-
-    /** Starts a node without TLS on a running Raft store. Blocks until the cluster sees the host as alive. */
-    public static Member start(
-            Settings settings, Identity identity, RaftRegistry registry, WorkerLauncher launcher, Class<?> workerMain)
-            throws IOException, InterruptedException {
-        return start(settings, identity, registry, launcher, workerMain, null);
     }
 
     /**
      * Starts a node on a running Raft store. Blocks until the cluster sees the host as alive.
      *
      * @param credentials used to encrypt all traffic between nodes; null for plain text
+     * @param hostKeys the keys that the Raft store uses
+     * @param respondsAsOld see {@link OldNodes#requireNoneRuns}
      */
     public static Member start(
             Settings settings,
@@ -143,32 +139,14 @@ public final class Member implements AutoCloseable {
             RaftRegistry registry,
             WorkerLauncher launcher,
             Class<?> workerMain,
-            Credentials credentials)
-            throws IOException, InterruptedException {
-        return start(
-                settings,
-                identity,
-                registry,
-                launcher,
-                workerMain,
-                credentials,
-                new MasterKeySource(settings).unlock(identity.cluster()));
-    }
-
-    /** Starts a node with the keys that its Raft store uses. */
-    public static Member start(
-            Settings settings,
-            Identity identity,
-            RaftRegistry registry,
-            WorkerLauncher launcher,
-            Class<?> workerMain,
             Credentials credentials,
-            HostKeys hostKeys)
+            HostKeys hostKeys,
+            Predicate<String> respondsAsOld)
             throws IOException, InterruptedException {
         Member member = new Member(settings, identity, registry, credentials);
         member.components.add(registry);
         try {
-            member.open(launcher, workerMain, hostKeys);
+            member.open(launcher, workerMain, hostKeys, respondsAsOld);
             return member;
         } catch (IOException | InterruptedException | RuntimeException e) {
             member.close();
@@ -176,14 +154,15 @@ public final class Member implements AutoCloseable {
         }
     }
 
-    private void open(WorkerLauncher launcher, Class<?> workerMain, HostKeys hostKeys)
+    private void open(WorkerLauncher launcher, Class<?> workerMain, HostKeys hostKeys, Predicate<String> respondsAsOld)
             throws IOException, InterruptedException {
         String hostId = identity.hostId();
         HostAddress self = address();
         Path data = settings.data();
         CompletionStage<Hypervisors> probe = VmRuntime.probeHypervisors(settings, blocking);
         components.add(lease.watchEnds());
-        keys = components.add(new ClusterKeyStore(registry, hostId, hostKeys, this::hostsWithKeyStore));
+        keys = components.add(new ClusterKeyStore(
+                registry, hostId, hostKeys, () -> Set.copyOf(catalog.now().living())));
         encryption = new EncryptionRuntime(settings, identity, hostKeys, components);
         storage = new StorageRuntime(this, ChunkPeers.of(directory, () -> node.classicSystem()), components);
         vms = new VmRuntime(this, storage, launcher, workerMain, probe, components);
@@ -192,7 +171,10 @@ public final class Member implements AutoCloseable {
         vms.resume(keepers, components);
         memoryRuntime = new MemoryRuntime(this, vms);
 
-        lease.acquire(hostEntry(), keepers.fence(), this::replaceActors);
+        Picture current = Components.await("reading the cluster state", catalog.current());
+        OldNodes.requireNoneRuns(current, hostId, respondsAsOld);
+        OldWorkers.retireOutboxes(data, current);
+        lease.acquire(current, hostEntry(), keepers.fence(), this::replaceActors);
         components.add(this::releaseLease);
         Components.await("joining the chunk ring", lease.joinRing());
 
@@ -248,15 +230,6 @@ public final class Member implements AutoCloseable {
         }
     }
 
-    private Set<String> hostsWithKeyStore() {
-        Picture picture = catalog.now();
-        return picture.living().stream()
-                .filter(id -> picture.find(Kind.HOSTS, id)
-                        .filter(host -> host.level() >= HostEntry.PERSISTENT_MEMORY_LEVEL)
-                        .isPresent())
-                .collect(Collectors.toSet());
-    }
-
     private HostEntry hostEntry() {
         Hypervisors hypervisors = hypervisors();
         return new HostEntry(
@@ -266,7 +239,7 @@ public final class Member implements AutoCloseable {
                 Runtime.getRuntime().availableProcessors(),
                 hypervisors.usable(),
                 hypervisors.kvm().linux(),
-                WireVersion.CURRENT,
+                HostEntry.PROTOCOL,
                 true,
                 HostEntry.LEVEL,
                 hypervisors.lackedCpus(),
@@ -476,8 +449,7 @@ public final class Member implements AutoCloseable {
 
     /** Returns the client of the scheduler on the leader. */
     public Leader leader() {
-        return new Leader(
-                () -> catalog.isLeaderOlder() ? Optional.of(identity.hostId()) : registry.leader(), hosts, catalog);
+        return new Leader(registry::leader, hosts, catalog);
     }
 
     /** Sends a request to the host of a VM. Fails if the VM does not exist or its host is unreachable. */

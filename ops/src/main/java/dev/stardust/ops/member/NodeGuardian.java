@@ -5,7 +5,6 @@ import dev.stardust.cluster.event.EventDesk;
 import dev.stardust.cluster.event.EventWatch;
 import dev.stardust.migration.actor.Migrations;
 import dev.stardust.migration.offline.OfflineMoves;
-import dev.stardust.ops.disk.LargerDisks;
 import dev.stardust.ops.host.WorkerEventRouter;
 import dev.stardust.ops.store.StoreChecks;
 import dev.stardust.ops.tier.TierQueries;
@@ -68,13 +67,9 @@ final class NodeGuardian {
             ActorRef<Migrations.Command> migrations = context.spawn(vms.migrationsBehavior(host), Migrations.NAME);
             context.spawn(vms.offlineMovesBehavior(host), OfflineMoves.NAME);
             context.spawn(vms.surplusCopiesBehavior(host), SurplusCopies.NAME);
-            LargerDisks disks = new LargerDisks(member.settings().data(), member::catalog, member::chunks);
             context.spawn(
                     Scheduler.create(
-                            member.catalog(),
-                            member.hosts(),
-                            member.keepers().events(),
-                            vm -> member.withFiles(() -> disks.atCurrentSize(vm))),
+                            member.catalog(), member.hosts(), member.keepers().events()),
                     Scheduler.NAME);
             context.spawn(EventDesk.create(member.keepers().events()), EventDesk.NAME);
             context.spawn(EventWatch.create(member.keepers().events()), EventWatch.NAME);

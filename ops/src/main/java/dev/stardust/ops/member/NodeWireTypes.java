@@ -21,7 +21,6 @@ import dev.stardust.scheduler.actor.Remove;
 import dev.stardust.scheduler.actor.Resize;
 import dev.stardust.scheduler.actor.RestoreDeployment;
 import dev.stardust.scheduler.actor.Scheduler;
-import dev.stardust.scheduler.actor.SchedulerV1;
 import dev.stardust.scheduler.actor.SnapshotDeployment;
 import dev.stardust.scheduler.collect.HostCollection;
 import dev.stardust.vm.actor.BarrierRequest;
@@ -92,8 +91,6 @@ public final class NodeWireTypes {
                 .register("scheduler.restore-deployment", 1, RestoreDeployment.class)
                 .register("host.reconfigure", 1, Reconfigure.class)
                 .register("host.reconfigured", 1, Reconfigure.Result.class)
-                .register("scheduler.deploy", 1, SchedulerV1.Deploy.class)
-                .register("scheduler.deployed", 1, SchedulerV1.Deployed.class)
                 .register("scheduler.deploy", 2, Deploy.class)
                 .register("scheduler.promote", 1, Promote.class)
                 .register("scheduler.move", 1, Move.class)

@@ -24,7 +24,6 @@ import dev.stardust.ops.tier.GuestChunks;
 import dev.stardust.ops.tier.HostTiers;
 import dev.stardust.vm.actor.FirstReads;
 import dev.stardust.vm.actor.VmDisks;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.cleanup.Leftovers;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.persistence.SaveDirectories;
@@ -88,8 +87,7 @@ final class StorageRuntime {
                 member.identity().cluster(),
                 Optional.ofNullable(settings.storage().get("--l4-url")).map(url -> BucketUrl.parse(url, Map.of())),
                 // These URLs already name their server.
-                url -> Bucket.open(BucketUrl.parse(url, Map.of()), System.getenv(), data, aeron.budget()),
-                () -> member.catalog().now().allHaveLevel(HostEntry.STORAGE_LEVEL)));
+                url -> Bucket.open(BucketUrl.parse(url, Map.of()), System.getenv(), data, aeron.budget())));
         buckets.warmUp(data);
         chunks.setRemote(buckets);
         MemoryTier memory = memoryTier(settings, store, components);

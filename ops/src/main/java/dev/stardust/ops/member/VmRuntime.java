@@ -42,7 +42,6 @@ import dev.stardust.vm.actor.move.MovingDisks;
 import dev.stardust.vm.actor.move.SurplusCopies;
 import dev.stardust.vm.catalog.ArrivalEntry;
 import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.NetworkMember;
 import dev.stardust.vm.dedup.FileSystemMeter;
@@ -121,7 +120,7 @@ final class VmRuntime {
         WorkerSettings workerSettings = workerSettings(launcher.classPath(), workerMain);
         workers = components.add(Components.await(
                 "reconnecting to running workers", Workers.open(workerSettings, storage.machineEvents(), launcher)));
-        storage.tiers().maps().writeWholeMapsWhile(workers::hasOtherBuilds);
+
         storage.machineEvents().checkDisksOf(workers);
         logs = new SerialLogs(DataLayout.vms(data), blocking);
         consoles = components.add(new Consoles(DataLayout.vms(data), blocking));
@@ -191,11 +190,10 @@ final class VmRuntime {
                 catalog,
                 storage.chunks(),
                 vmHost,
-                saver,
                 DataLayout.temporary(data),
                 new Replicas.Mirroring(new PeerPort(member.credentials()), StandbyPlan::of, () -> member.keepers()
                         .events())));
-        storage.machineEvents().onOutbox(replicas::look);
+        storage.machineEvents().onMirrorOpened(replicas.mirrors()::wake);
     }
 
     private static void logHypervisors(Hypervisors found) {
@@ -327,16 +325,12 @@ final class VmRuntime {
         member.registry().current().thenAcceptAsync(incoming::resume, member.blocking());
         HostDriver driver = new HostDriver(hostId, settings.data(), member.streamEndpoint(), vmHost, workers, host)
                 .sealing(member.tlsStage().dialsTls())
-                .takingOver(() -> member.catalog().now().hosts().values().stream()
-                        .allMatch(entry -> entry.level() >= HostEntry.HANDOVER_LEVEL))
-                .keepingSessions(() -> member.catalog().now().allHaveLevel(HostEntry.LIVE_MOVE_LEVEL))
-                .keepingSuspended(() -> member.catalog().now().allHaveLevel(HostEntry.OFFLINE_MOVE_LEVEL))
                 .keepingAwake(vm -> member.catalog().shown().thenApply(now -> ArrivalEntry.wasWoken(now, vm)))
                 .reusingDisks(movingDisks, member.blocking())
                 .postCopying(incoming)
                 .skippingFree(guests::freePages)
                 .announcing(storage.aeron()::expectStream)
-                .sparing(new PageOffers(leftMemories, storage.chunks()::tier, member.blocking()))
+                .sparing(new PageOffers(leftMemories, member.blocking()))
                 .taking(new MovingVolumes(hostId, member.catalog(), vmHost));
         return Migrations.create(
                 hostId,

@@ -87,7 +87,7 @@ final class VoterReconciler implements AutoCloseable {
         List<String> voters = registry.voters();
         return registry.peers().stream()
                 .map(RaftSettings.Peer::id)
-                .filter(host -> !voters.contains(host) && picture.living().contains(host) && picture.isUpgraded(host))
+                .filter(host -> !voters.contains(host) && picture.living().contains(host))
                 .toList();
     }
 

@@ -56,13 +56,7 @@ record AddressExchange(ClusterSession session, NodeKeys keys) {
         for (Peers.Peer peer : responding) {
             Map<String, String> theirs = peer.standing().addresses();
             if (theirs == null) {
-                if (session.formerAddress().isPresent() && !peer.standing().removed()) {
-                    session.waitsBecause(
-                            "The node at " + peer.address() + " runs an older Stardust, which cannot follow an"
-                                    + " address change: upgrade it, or return to the former address");
-                    return false;
-                }
-                continue;
+                continue; // That host has shut this one out.
             }
             silent.forEach((host, address) -> {
                 if (!theirs.getOrDefault(host, address).equals(address)) {
@@ -149,9 +143,7 @@ record AddressExchange(ClusterSession session, NodeKeys keys) {
         if (found.host().equals(session.identity().hostId())) {
             throw refusal(address, "that is this host. Pass the address of another host");
         }
-        if (found.addresses() == null) {
-            throw refusal(address, "that node runs an older Stardust. Upgrade it");
-        }
+
         // The caller may have used another name of the machine.
         String now = found.addresses().get(found.host());
         if (now == null) {

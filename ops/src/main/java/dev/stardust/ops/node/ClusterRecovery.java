@@ -232,7 +232,7 @@ final class ClusterRecovery implements AutoCloseable {
             throw new ClusterException(
                     ErrorCode.REFUSED, "cannot recover on this host: it was removed from the cluster");
         }
-        requireNoOlder(others, living, savedPicture);
+
         if (request.backup() == null) {
             requireNoMajority(living);
         }
@@ -297,20 +297,6 @@ final class ClusterRecovery implements AutoCloseable {
         long newest =
                 living.stream().mapToLong(peer -> peer.standing().generation()).reduce(own, Math::max);
         return Math.max(newest + 1, now.getEpochSecond());
-    }
-
-    /** Rejects a running node of an older version, which would continue with the old cluster state. */
-    private void requireNoOlder(Map<String, String> hosts, List<Peers.Peer> living, Picture picture) {
-        hosts.forEach((id, address) -> {
-            if (!picture.isUpgraded(id)
-                    && living.stream().noneMatch(peer -> peer.host().equals(id))
-                    && answers(id, address)) {
-                throw new ClusterException(
-                        ErrorCode.REFUSED,
-                        "cannot recover: the node at " + address
-                                + " runs an older Stardust, which cannot join a recovered cluster. Upgrade or stop it");
-            }
-        });
     }
 
     private boolean answers(String id, String address) {

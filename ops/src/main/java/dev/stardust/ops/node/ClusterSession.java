@@ -468,7 +468,15 @@ final class ClusterSession implements AutoCloseable {
 
     private void startMember(RaftRegistry open) throws IOException, InterruptedException {
         try {
-            member = Member.start(settings, identity, open, launcher, WorkerMain.class, credentials, hostKeys());
+            member = Member.start(
+                    settings,
+                    identity,
+                    open,
+                    launcher,
+                    WorkerMain.class,
+                    credentials,
+                    hostKeys(),
+                    new Peers(this, keys)::respondsAsOld);
         } finally {
             registry = member == null ? null : open; // A member that fails to start has closed the store.
         }

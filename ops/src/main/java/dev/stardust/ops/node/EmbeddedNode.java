@@ -2,7 +2,6 @@ package dev.stardust.ops.node;
 
 import dev.stardust.hypervisor.libc.SelfTest;
 import dev.stardust.ops.api.Call;
-import dev.stardust.ops.api.NodeOperations;
 import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Nodes;
@@ -12,6 +11,8 @@ import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.worker.InProcessWorkers;
 import java.io.IOException;
 import java.nio.file.Files;
+import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
 
@@ -51,17 +52,11 @@ public final class EmbeddedNode implements AutoCloseable {
      * @param words the path and query parameters, as alternating names and values
      */
     public <Q, A> CompletionStage<A> ask(Operation<Q, A> operation, Q body, String... words) {
-        return service.routes().ask(operation, Call.of(body, OperationsAdapter.parameters(words)));
-    }
-
-    /**
-     * Returns the node's operations as methods with JSON responses.
-     *
-     * @deprecated Use {@link #ask}, which is typed and reaches all operations.
-     */
-    @Deprecated
-    public NodeOperations operations() {
-        return new OperationsAdapter(service.routes());
+        Map<String, List<String>> parameters = new HashMap<>();
+        for (int i = 0; i < words.length; i += 2) {
+            parameters.put(words[i], List.of(words[i + 1]));
+        }
+        return service.routes().ask(operation, Call.of(body, parameters));
     }
 
     /** Returns the typed view of the cluster state. */

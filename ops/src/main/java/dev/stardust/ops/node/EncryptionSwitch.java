@@ -27,7 +27,6 @@ import dev.stardust.ops.resource.Encryption.ClusterProgress;
 import dev.stardust.ops.resource.Encryption.HostProgress;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Operation;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Picture;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -91,7 +90,6 @@ final class EncryptionSwitch {
     private synchronized void switchAll(String recoveryKey, Consumer<ClusterProgress> listener)
             throws IOException, InterruptedException {
         Picture picture = session.catalog().current().toCompletableFuture().join();
-        picture.requireLevel(HostEntry.STORAGE_LEVEL);
         requireNoProblem("cannot encrypt the cluster", status(), host -> !isOn(host));
         if (recoveryKey != null) {
             adopt(recoveryKey);
@@ -271,8 +269,7 @@ final class EncryptionSwitch {
             String problem = e.getMessage();
             if (!picture.living().contains(host)) {
                 problem = "the node is down: start it, or run 'stardust node rm " + picture.hostName(host) + "'";
-            } else if (picture.hosts().get(host).level() < HostEntry.STORAGE_LEVEL) {
-                problem = "the node runs an older Stardust version: upgrade it";
+
             } else if (e instanceof CliException && e.getCause() instanceof IOException) {
                 problem = "the node does not respond: make sure that it is running and reachable";
             }

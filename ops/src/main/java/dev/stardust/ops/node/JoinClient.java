@@ -32,14 +32,7 @@ interface JoinClient {
 
     /** Returns whether the member encrypts its data. */
     default boolean isEncrypted() {
-        try {
-            return !ask(Encryption.HOST, null).state().equals(Encryption.OFF);
-        } catch (ClusterException e) {
-            if (e.code() == ErrorCode.NOT_FOUND) {
-                return false; // An older version has no encryption.
-            }
-            throw e;
-        }
+        return !ask(Encryption.HOST, null).state().equals(Encryption.OFF);
     }
 
     /** Returns a client for a member that is reached over HTTP. */
@@ -52,15 +45,7 @@ interface JoinClient {
 
             @Override
             public long generation() {
-                try {
-                    return relayingErrors(() -> api.ask(Clusters.STANDING, null))
-                            .generation();
-                } catch (ClusterException e) {
-                    if (e.code() == ErrorCode.NOT_FOUND) {
-                        return 0; // An older version has no recovery, and so no later generation.
-                    }
-                    throw e;
-                }
+                return relayingErrors(() -> api.ask(Clusters.STANDING, null)).generation();
             }
 
             @Override

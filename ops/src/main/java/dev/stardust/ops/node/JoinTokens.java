@@ -11,7 +11,6 @@ import dev.stardust.ops.cli.support.SocketOwners;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.setup.HostAddresses;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.JoinTokenEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -58,7 +57,6 @@ record JoinTokens(ClusterSession session, NodeKeys keys, KeySync sync) {
         }
         JoinToken token = JoinToken.random(authority(), now.plusSeconds(life));
         change("creating a join token", picture -> {
-            picture.requireLevel(HostEntry.TEAM_LEVEL);
             List<Op> ops = picture.all(Kind.JOIN_TOKENS).entrySet().stream()
                     .filter(stored -> stored.getValue().untilS() <= now.getEpochSecond())
                     .map(stored -> Kind.JOIN_TOKENS.delete(stored.getKey()))

@@ -12,7 +12,6 @@ import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.CredentialsEntry;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import java.io.IOException;
@@ -38,7 +37,6 @@ record KeyChanges(ClusterSession session, NodeKeys keys, KeySync sync, Supplier<
         Catalog catalog = session.catalog();
         Picture picture = catalog.current().toCompletableFuture().join();
         TokenService.requireTls(tlsStage.get(), picture, "host keys");
-        picture.requireLevel(HostEntry.TEAM_LEVEL);
         HOSTS.await(() -> withoutKey(catalog.now()).stream().noneMatch(picture.living()::contains));
         Picture switched = catalog.change("requiring host keys", KeyChanges::require)
                 .toCompletableFuture()
@@ -115,7 +113,6 @@ record KeyChanges(ClusterSession session, NodeKeys keys, KeySync sync, Supplier<
 
     /** Whoever had the earlier credentials could create join tokens. */
     private static Change<Void> store(Picture picture, long replaced, CredentialsEntry next) {
-        picture.requireLevel(HostEntry.TEAM_LEVEL);
         if (picture.find(Kind.CREDENTIALS, CredentialsEntry.NAME)
                 .filter(other -> other.serial() > replaced && !other.equals(next))
                 .isPresent()) {

@@ -13,7 +13,6 @@ import dev.stardust.ops.member.FileWork;
 import dev.stardust.ops.member.Identity;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.CredentialsEntry;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -73,9 +72,7 @@ final class KeySync implements AutoCloseable {
         if (carried.map(CredentialsEntry::serial).orElse(0L) < keys.serial()) {
             ops.add(Kind.CREDENTIALS.put(CredentialsEntry.NAME, keys.current()));
         }
-        // The garbage collector of an older node refuses to run while it finds unknown keys.
-        if (keys.credentials() != null
-                && (keys.admitted.list().isPresent() || cluster.catalog().now().allHaveLevel(HostEntry.TEAM_LEVEL))) {
+        if (keys.credentials() != null) {
             ops.addAll(keyChanges(cluster.hostId(), state));
         }
         adopted = ops.isEmpty() ? state : null;

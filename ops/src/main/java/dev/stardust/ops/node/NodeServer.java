@@ -13,6 +13,7 @@ import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.member.StartSpace;
 import dev.stardust.ops.metrics.NodeMetrics;
 import dev.stardust.ops.setup.NodeConfig;
+import dev.stardust.ops.upgrade.OldWorkers;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.worker.WorkerLauncher;
 import java.io.IOException;
@@ -40,6 +41,7 @@ final class NodeServer implements AutoCloseable {
         }
         lock = DataLock.take(settings.data());
         Departures.requireNotLeft(settings.data());
+        OldWorkers.requireNone(settings.data());
         StartSpace.require(settings.data());
         Identity identity = Identity.loadAndUpgrade(settings.data(), settings.name());
         hostId = identity.hostId();

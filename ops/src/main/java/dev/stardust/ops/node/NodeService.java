@@ -266,6 +266,12 @@ final class NodeService implements AutoCloseable {
                 joinTokens.fetchWithApiToken(request.member(), settings.insecure());
             }
             keys.requireSafe();
+            if (new Peers(session, keys).respondsAsOld(request.member())) {
+                throw new ClusterException(
+                        ErrorCode.REFUSED,
+                        "cannot join: the node at " + request.member()
+                                + " runs Stardust 0.3 or older. Upgrade its cluster first");
+            }
             return enter(JoinClient.at(keys.client(request.member())));
         });
     }

@@ -77,6 +77,18 @@ record Peers(ClusterSession seat, NodeKeys keys) {
         return found;
     }
 
+    /** Returns whether a node of 0.3 or earlier responds at an address. 0.1a lacks the request, and the others omit the addresses. */
+    boolean respondsAsOld(String address) {
+        return inBackground(() -> keys.client(address)
+                                .askWith("host=" + seat.identity().hostId(), Clusters.STANDING, null)
+                                .addresses()
+                        == null)
+                .completeOnTimeout(false, ANSWER_S, TimeUnit.SECONDS)
+                .exceptionally(failure ->
+                        Causes.of(failure) instanceof CliException e && e.exitCode() == CliException.NOT_FOUND)
+                .join();
+    }
+
     /** A host that has shut this one out reports nothing else. Returns null for any other failure. */
     private Peer ifRemoved(Map.Entry<String, String> host, Throwable failure) {
         return Causes.of(failure) instanceof CliException e && e.detail().kind() == ErrorDetail.Kind.HOST_REMOVED

@@ -63,7 +63,6 @@ final class TlsSwitch {
         picture = keys.credentials() == null || session.state().revision() == 0
                 ? session.catalog().current().toCompletableFuture().join()
                 : Picture.of(session.state());
-        picture.requireUpgraded();
         if (keys.credentials() == null) {
             requireNotBegun(picture, session.identity().hostId());
         }
@@ -240,12 +239,7 @@ final class TlsSwitch {
                     .removeIf(host -> !wasPlain || picture.hosts().get(host).tlsStage() != TlsStage.PLAIN);
         }
         for (Peers.Peer peer : peers.responding(plain, address -> client(address, false))) {
-            if (peer.standing().tls() == null) {
-                throw new ClusterException(
-                        ErrorCode.REFUSED,
-                        "host " + picture.hostName(peer.host())
-                                + " runs an older Stardust, which cannot switch to TLS in stages: upgrade it first");
-            }
+
             // A host that claims a later stage without showing a certificate is queried over TLS next time.
             if (stageOf(peer) == TlsStage.PLAIN) {
                 found.add(peer);
@@ -279,11 +273,8 @@ final class TlsSwitch {
         return new ApiClient(address, keys.token(), tls ? keys.credentials().context() : null);
     }
 
-    /**
-     * An older version reports no stage. If it responded over TLS, it is at the last stage, the only one that it knows.
-     */
     private static TlsStage stageOf(Peers.Peer host) {
-        return TlsStage.of(host.standing().tls()).orElse(TlsStage.REQUIRES);
+        return TlsStage.of(host.standing().tls()).orElseThrow();
     }
 
     private boolean isSelf(Peers.Peer host) {

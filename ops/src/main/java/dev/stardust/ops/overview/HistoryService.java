@@ -7,7 +7,6 @@ import dev.stardust.ops.load.LoadHistory;
 import dev.stardust.ops.load.LoadRecorder;
 import dev.stardust.ops.resource.Dashboard;
 import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Picture;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -75,7 +74,7 @@ public record HistoryService(Supplier<Catalog> catalog, Supplier<Hosts> actors) 
 
     /** The result is null if the host does not respond. */
     private CompletableFuture<LoadRecorder.Points> ask(Picture picture, String host, String series, long seconds) {
-        if (!picture.living().contains(host) || picture.hosts().get(host).level() < HostEntry.DASHBOARD_LEVEL) {
+        if (!picture.living().contains(host)) {
             return CompletableFuture.completedFuture(null);
         }
         return actors.get()

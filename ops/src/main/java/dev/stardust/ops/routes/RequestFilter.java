@@ -9,6 +9,7 @@ import dev.stardust.ops.api.FileExecutor;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.host.Liveness;
 import dev.stardust.ops.resource.Operation;
+import dev.stardust.ops.upgrade.OldNodes;
 import dev.stardust.vm.catalog.Catalog;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -16,7 +17,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
 /**
- * Applies the guards that each API {@link Operation} declares, in this order: the size of the cluster state, the quorum
+ * Applies the guards that each API {@link Operation} declares, in this order: the size of the cluster state, the versions of the hosts, the quorum
  * check, this host's lease, the garbage collection hold, and the audit event.
  */
 record RequestFilter(
@@ -34,6 +35,9 @@ record RequestFilter(
     public <Q, A> CompletionStage<A> around(
             Operation<Q, A> operation, Call<Q> call, Supplier<CompletionStage<A>> work) {
         quota.check(operation, registry.now());
+        if (operation.audited() && operation.needsQuorum()) {
+            OldNodes.requireNoneAlive(catalog.now());
+        }
         Supplier<CompletionStage<A>> audited = operation.audited()
                 ? () -> RequestAudit.run(catalog, eventLog, operation, call, work)
                         .thenCompose(this::onceVisible)

@@ -15,7 +15,6 @@ import dev.stardust.ops.resource.Secrets;
 import dev.stardust.ops.resource.Secrets.Secret;
 import dev.stardust.ops.resource.Secrets.Stored;
 import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.SecretReferences;
@@ -102,7 +101,6 @@ public record SecretService(
         FileExecutor io = this.io.get();
         return catalog.current()
                 .thenCompose(picture -> io.submit(() -> {
-                    picture.requireLevel(HostEntry.APPLICATION_LEVEL);
                     byte[] value = content(request);
                     for (String key : picture.namesUnder(Kind.SECRET_VERSIONS, name + "@")) {
                         SecretVersion stored = picture.all(Kind.SECRET_VERSIONS).get(key);

@@ -39,7 +39,6 @@ public record VmCloner(Supplier<Catalog> catalog, Supplier<SnapshotDesk> snapsho
             String host = request.host() == null ? "" : picture.hostName(picture.hostNamed(request.host()));
             // The state that admitted the request may have lacked a new snapshot.
             SpecRights.requireCloneSource(job.caller(), picture, request.of());
-            VmRestorer.requireSnapshotSupport(picture);
             request.names().forEach(name -> requireFree(picture, name));
             SnapshotEntry snapshot = picture.all(Kind.SNAPSHOTS).get(request.of());
             // Invalid options are refused before the VM is paused.

@@ -153,7 +153,6 @@ public record VmRestorer(
             String vm, String where, boolean forget, UnaryOperator<VmEntry> change) {
         return catalog.get().current().thenCompose(picture -> {
             picture.requireAlive(vm);
-            requireSnapshotSupport(picture);
             if (picture.vms().get(vm).passing() != null) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
@@ -178,17 +177,6 @@ public record VmRestorer(
         return catalog.get().current().thenCompose(now -> {
             now.placed(vm);
             return starter.start(now, List.of(then.apply(now.vms().get(vm))), DeployOptions.back(vm), job);
-        });
-    }
-
-    /** Rejects a cluster with a node that is too old to start VMs from snapshots safely. */
-    public static void requireSnapshotSupport(Picture picture) {
-        picture.keepsMemory().ifPresent(host -> {
-            throw new ClusterException(
-                    ErrorCode.REFUSED,
-                    "host " + host
-                            + " runs an older Stardust, which could restart a VM from saved memory that no longer matches"
-                            + " its disks: upgrade it first");
         });
     }
 }

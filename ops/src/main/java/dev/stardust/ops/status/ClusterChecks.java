@@ -89,7 +89,9 @@ public final class ClusterChecks {
                 return Finding.warning(
                         "copies",
                         single + "; replication from " + host.host() + " is stalled: " + host.problem(),
-                        (LegacyCopying.isDisabled(host) ? "stardust up --copy-mibs 64" : "stardust down && stardust up")
+                        (Boolean.TRUE.equals(host.disabled())
+                                        ? "stardust up --copy-mibs 64"
+                                        : "stardust down && stardust up")
                                 + "  # on " + host.host());
             }
         }

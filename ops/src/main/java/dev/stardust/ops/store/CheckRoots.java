@@ -8,7 +8,6 @@ import dev.stardust.scheduler.collect.ChunkAudit;
 import dev.stardust.vm.actor.LocalRoots;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.DiskReplicas;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Roots;
@@ -74,11 +73,7 @@ public record CheckRoots(String hostId, Path data, Catalog catalog, RaftRegistry
     Roots withHosts(Roots roots) {
         Picture picture = catalog.now();
         for (String host : picture.living()) {
-            if (picture.find(Kind.HOSTS, host)
-                    .filter(entry -> entry.level() >= HostEntry.RESILIENCE_LEVEL)
-                    .isPresent()) {
-                addRootsOf(host, roots);
-            }
+            addRootsOf(host, roots);
         }
         return roots;
     }

@@ -8,7 +8,6 @@ import dev.stardust.cluster.ring.RingMembership;
 import dev.stardust.cluster.ring.RingSnapshot;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ClusterSetting;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.HostLabels;
 import dev.stardust.vm.catalog.Picture;
 import java.util.Map;
@@ -40,11 +39,8 @@ public final class RingReconciler implements AutoCloseable {
         return Integer.parseInt(ClusterSetting.COPIES.in(picture));
     }
 
-    /** An older node would compute other owners. */
     private static Map<String, String> zones(Picture picture) {
-        return picture.hosts().values().stream().allMatch(host -> host.level() >= HostEntry.RESILIENCE_LEVEL)
-                ? HostLabels.zones(picture).byHost()
-                : Map.of();
+        return HostLabels.zones(picture).byHost();
     }
 
     @Override

@@ -9,7 +9,6 @@ import dev.stardust.cluster.ring.HashRing;
 import dev.stardust.ops.tier.HostTiers;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.CopyEntry;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import java.io.IOException;
@@ -36,7 +35,6 @@ public record SurplusChunks(
         CopyEntry due = CopyEntry.due(ring.snapshot(), picture);
         return due.away().isEmpty()
                 && picture.full().isEmpty()
-                && picture.allHaveLevel(HostEntry.RESILIENCE_LEVEL)
                 && RingReconciler.isCurrent(ring.snapshot(), picture)
                 && ring.members().stream().allMatch(host -> picture.find(Kind.COPIES, host)
                         .filter(told -> told.percentOf(due) == 100)

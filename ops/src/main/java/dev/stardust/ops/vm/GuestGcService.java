@@ -6,7 +6,6 @@ import dev.stardust.vm.actor.GcRequest;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ContainerRules;
 import dev.stardust.vm.catalog.GcStats;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.spec.GcPolicy;
 import java.time.Duration;
@@ -28,7 +27,6 @@ public record GuestGcService(Supplier<Catalog> catalog, Supplier<VmClient> vmCli
                     requireCollectable(picture, vm);
                     int timeoutS = Objects.requireNonNullElse(
                             requestedS, policy(picture, vm).timeoutS());
-                    picture.requireLevel(HostEntry.HOTPLUG_LEVEL);
                     return vmClient.<GcRequest.Response>ask(
                             vm,
                             RESPONSE_MARGIN.plusSeconds(timeoutS),

@@ -13,7 +13,6 @@ import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.ImageLinux;
 import dev.stardust.vm.catalog.KernelEntry;
 import dev.stardust.vm.catalog.Kind;
@@ -85,7 +84,6 @@ public record KernelChange(
 
     /** Stores the kernel and the approval of its initrd in one transaction. A deploy keeps the kernel of an existing VM. */
     private static Change<ResolvedSpec> plan(Picture picture, String vm, String name) {
-        picture.requireLevel(HostEntry.PERSISTENT_MEMORY_LEVEL);
         picture.requireAlive(vm);
         KernelService.require(picture, name);
         VmEntry entry = picture.vms().get(vm).updated();

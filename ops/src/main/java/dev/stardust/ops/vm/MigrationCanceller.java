@@ -92,11 +92,9 @@ final class MigrationCanceller {
                 .thenCompose(deleted -> deleted ? poll() : CompletableFuture.completedStage(null));
     }
 
-    /** The response does not matter: the next poll shows the result. An old node cannot cancel, but may finish. */
+    /** The response does not matter: the next poll shows the result. */
     private CompletionStage<?> cancel(Picture picture, String host) {
-        if (!picture.isUpgraded(host)) {
-            return CompletableFuture.completedStage(null);
-        }
+
         return MigrationClient.requestCancel(actors, host, vm).exceptionally(unanswered -> null);
     }
 }

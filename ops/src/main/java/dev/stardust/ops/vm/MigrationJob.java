@@ -97,12 +97,12 @@ final class MigrationJob implements MoveExecutor.Listener {
     }
 
     @Override
-    public void progress(MoveStep.Transfer step, MigrationProgress progress) {
+    public void progress(MoveStep step, MigrationProgress progress) {
         job.partial(afterEarlierSteps(MoveViews.describe(step.name(), targetName, progress)));
     }
 
     @Override
-    public void finished(MoveStep.Transfer step, MigrationProgress progress) {
+    public void finished(MoveStep step, MigrationProgress progress) {
         Migration result = MoveViews.describe(step.name(), targetName, progress);
         finished.add(result);
         if (step instanceof MoveStep.Offline offline) {

@@ -86,7 +86,6 @@ public record MigrationService(
     private static CompletionStage<Boolean> cancelMove(
             Catalog catalog, Hosts actors, HostDesk hostDesk, Picture picture, String vm) {
         String source = picture.placed(vm).host();
-        picture.requireUpgraded();
 
         if (picture.isRelocating(vm)) {
             return catalog.change("cancelling the move of VM " + vm, now -> DrainPlan.cancelRelocation(now, vm))

@@ -6,7 +6,6 @@ import dev.stardust.ops.resource.Networks;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.NetworkRequest;
 import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.NetworkClaims;
 import dev.stardust.vm.catalog.NetworkMember;
@@ -55,7 +54,7 @@ public record NetworkService(Supplier<Catalog> catalog, Supplier<HostDesk> hostD
             int members = NetworkMember.all(picture).size();
             Map<String, CompletableFuture<NetworkRequest.Response>> asked = new TreeMap<>();
             for (String host : picture.all(Kind.ROUTERS).keySet()) {
-                if (members > 0 && canAsk(picture, host)) {
+                if (members > 0 && picture.living().contains(host)) {
                     asked.put(
                             picture.hostName(host),
                             hostDesk.<NetworkRequest.Response>ask(
@@ -92,7 +91,7 @@ public record NetworkService(Supplier<Catalog> catalog, Supplier<HostDesk> hostD
     static CompletionStage<NetworkRequest.Response> countRefused(HostDesk hostDesk, Picture picture, String vm) {
         return NetworkMember.find(picture, vm)
                 .map(NetworkMember::host)
-                .filter(host -> canAsk(picture, host))
+                .filter(host -> picture.living().contains(host))
                 .map(host -> hostDesk.<NetworkRequest.Response>ask(
                                 host,
                                 COUNT_TIMEOUT,
@@ -100,12 +99,5 @@ public record NetworkService(Supplier<Catalog> catalog, Supplier<HostDesk> hostD
                                 replyTo -> new NetworkRequest(NetworkRequest.Verb.COUNT_REFUSED, vm, 0, replyTo))
                         .exceptionally(failure -> null))
                 .orElseGet(() -> CompletableFuture.completedStage(null));
-    }
-
-    private static boolean canAsk(Picture picture, String host) {
-        return picture.living().contains(host)
-                && picture.find(Kind.HOSTS, host)
-                        .filter(entry -> entry.level() >= HostEntry.NETWORK_LEVEL)
-                        .isPresent();
     }
 }

@@ -67,9 +67,7 @@ final class NetworkViews {
     private static Networks.Host host(Picture picture, String id) {
         HostEntry host = picture.hosts().get(id);
         Optional<RouterEntry> router = picture.find(Kind.ROUTERS, id);
-        String problem = host.level() < HostEntry.NETWORK_LEVEL
-                ? "its Stardust is too old for cluster networks. Upgrade the node"
-                : host.networkProblem();
+        String problem = host.networkProblem();
         return new Networks.Host(
                 picture.hostName(id),
                 label(picture.stateOf(id)),

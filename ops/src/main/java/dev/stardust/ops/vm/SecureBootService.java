@@ -8,7 +8,6 @@ import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.SecureBoot;
 import dev.stardust.ops.resource.SecureBoot.TrustEntry;
 import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.MemoryEntry;
 import dev.stardust.vm.catalog.Picture;
@@ -61,7 +60,6 @@ public record SecureBootService(Supplier<Catalog> catalog) {
     public CompletionStage<TrustEntry> trust(X509Certificate certificate) {
         TrustEntry entry = describe(certificate);
         return catalog.get().change("trusting a certificate", picture -> {
-            picture.requireLevel(HostEntry.PERSISTENT_MEMORY_LEVEL);
             return new Change<>(
                     List.of(),
                     List.of(Kind.BOOT_CERTIFICATES.put(entry.name(), Certificates.encode(certificate))),
@@ -75,7 +73,6 @@ public record SecureBootService(Supplier<Catalog> catalog) {
                 request.signature(),
                 Instant.now().truncatedTo(ChronoUnit.SECONDS).toString());
         return catalog.get().change("adding a signed build", picture -> {
-            picture.requireLevel(HostEntry.PERSISTENT_MEMORY_LEVEL);
             TrustEntry entry = describe(build, TrustStore.of(picture));
             if (entry.subject() == null) {
                 throw new ClusterException(
@@ -113,7 +110,6 @@ public record SecureBootService(Supplier<Catalog> catalog) {
     public CompletionStage<Named> approve(String vm) {
         Catalog catalog = this.catalog.get();
         return catalog.current().thenCompose(picture -> {
-            picture.requireLevel(HostEntry.PERSISTENT_MEMORY_LEVEL);
             picture.placed(vm);
             // A restored VM of a deployment boots its current revision next.
             ResolvedSpec spec = picture.vms().get(vm).updated().spec();

@@ -13,7 +13,6 @@ import dev.stardust.scheduler.actor.Leader;
 import dev.stardust.scheduler.actor.Resize;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.DeviceEdits;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResizeEntry;
@@ -109,7 +108,6 @@ public record VmResizer(
                 .thenComposeAsync(
                         picture -> {
                             picture.requireAlive(vm);
-                            picture.requireLevel(HostEntry.HOTPLUG_LEVEL);
                             VmEntry before = picture.vms().get(vm);
                             VmEntry wanted = edit.apply(picture, before);
                             ResolvedSpec next = wanted.spec();

@@ -22,7 +22,6 @@ import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.ArrivalEntry;
 import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ReadOnlyCopy;
@@ -134,7 +133,6 @@ public record VmService(
     /** Pauses or unpauses the VM, puts it to sleep or wakes it. */
     public CompletionStage<Named> changeSuspension(String vm, HostActor.Verb verb, String caller) {
         return catalog.get().shown().thenCompose(picture -> {
-            picture.requireLevel(HostEntry.DENSITY_LEVEL);
             StopCause cause = StopCause.requestedBy(caller);
             return verb == HostActor.Verb.WAKE ? actAndKeepAwake(picture, vm, verb, cause) : act(vm, verb, null, cause);
         });

@@ -162,8 +162,7 @@ public record VolumeContents(
         }
         String host = wanted == null ? identity.get().hostId() : picture.hostNamed(wanted);
         requireHost(picture, host);
-        // An older leader would rewrite the entry without the volume's initial contents.
-        picture.living().forEach(each -> SnapshotDesk.requireKeeps(picture, each));
+
         return host;
     }
 

@@ -5,7 +5,6 @@ import dev.stardust.ops.resource.Volumes.CopyState;
 import dev.stardust.vm.catalog.CopyEntry;
 import dev.stardust.vm.catalog.DiskReplicas;
 import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Mirrors;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VolumeEntry;
 import java.util.List;
@@ -65,21 +64,14 @@ record VolumeCopies(Picture picture, Optional<RingSnapshot> ring, String name, V
                 .map(picture::hostName)
                 .sorted()
                 .toList();
-        if (behind.isEmpty() && Mirrors.areEnabled(picture)) {
+        if (behind.isEmpty()) {
             return new CopyState(
                     "syncing",
                     "its copies are in the chunk store, and move to standby hosts once its VM stops or restarts");
         }
-        return behind.isEmpty()
-                ? new CopyState(
-                        "healthy",
-                        "all flushed writes are on "
-                                + hosts(Math.min(
-                                        ring.get().replication(),
-                                        picture.living().size())))
-                : new CopyState(
-                        due.away().isEmpty() ? "syncing" : "degraded",
-                        "chunks on " + String.join(", ", behind) + " may lack a copy: see 'stardust cluster status'");
+        return new CopyState(
+                due.away().isEmpty() ? "syncing" : "degraded",
+                "chunks on " + String.join(", ", behind) + " may lack a copy: see 'stardust cluster status'");
     }
 
     private static String hosts(int count) {

@@ -8,7 +8,6 @@ import dev.stardust.ops.resource.Volumes.Volume;
 import dev.stardust.vm.actor.VolumeOrder.Verb;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.DiskReplicas;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VolumeEntry;
 import java.util.List;
@@ -29,7 +28,6 @@ record VolumeDurability(Catalog catalog, VolumeContents contents) {
         boolean local = request.durability() != null && !VolumeService.isReplicated(request.durability());
         VolumeEntry before = catalog.now().volumes().get(name);
         CompletionStage<Volume> recorded = catalog.change("updating volume " + name, picture -> {
-            picture.requireLevel(HostEntry.MIRROR_LEVEL);
             VolumeEntry volume = VolumeRules.find(picture, name);
             boolean replicated = request.durability() == null
                     ? volume.replicated() != null || DiskReplicas.exists(picture, name)

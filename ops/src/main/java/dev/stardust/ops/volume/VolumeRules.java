@@ -2,7 +2,6 @@ package dev.stardust.ops.volume;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VolumeEntry;
@@ -31,12 +30,6 @@ public final class VolumeRules {
     public static int sizeMib(String size) {
         requireValid(VolumeMount.wrongSize(size));
         return VolumeMount.sizeMib(size);
-    }
-
-    static void requireSupportedSize(Picture picture, int sizeMib) {
-        if (sizeMib > HostEntry.FORMER_VOLUME_MIB) {
-            picture.requireLevel(HostEntry.SIZES_LEVEL);
-        }
     }
 
     static void requireNew(Picture picture, String name) {

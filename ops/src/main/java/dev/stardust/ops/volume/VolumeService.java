@@ -16,9 +16,7 @@ import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VolumeOrder.Verb;
 import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Mirrors;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.catalog.VolumeOwner;
@@ -69,12 +67,12 @@ public record VolumeService(
         String name = request.name();
         VolumeRules.requireValid(VolumeMount.wrongName(name));
         int sizeMib = request.size() == null ? VolumeMount.DEFAULT_SIZE_MIB : VolumeRules.sizeMib(request.size());
-        VolumeRules.requireSupportedSize(catalog.get().now(), sizeMib);
+
         boolean replicated = isReplicated(request.durability());
         Identity identity = this.identity.get();
         Function<Picture, String> hostIn =
                 picture -> request.host() == null ? identity.hostId() : picture.hostNamed(request.host());
-        if (replicated && Mirrors.areEnabled(catalog.get().now())) {
+        if (replicated) {
             // Only a volume that has files gets copies, and without them it would depend on its host.
             return catalog.get()
                     .current()
@@ -85,11 +83,7 @@ public record VolumeService(
             VolumeRules.requireNew(picture, name);
             String host = hostIn.apply(picture);
             VolumeRules.requireTakesVolumes(picture, host);
-            if (replicated) {
-                picture.requireLevel(
-                        HostEntry.VM_TRACKING_LEVEL); // An older node drops the field when it rewrites the entry.
-            }
-            VolumeEntry volume = new VolumeEntry(host, sizeMib, null, null, replicated ? true : null, true).withNewId();
+            VolumeEntry volume = new VolumeEntry(host, sizeMib, null, null, null, true).withNewId();
             return contents.put(picture, name, volume);
         });
     }
@@ -153,15 +147,14 @@ public record VolumeService(
     public CompletionStage<Volume> resize(String name, int sizeMib) {
         return catalog.get().current().thenCompose(picture -> {
             VolumeEntry volume = VolumeRules.find(picture, name);
-            VolumeRules.requireSupportedSize(picture, sizeMib);
+
             if (sizeMib < volume.sizeMib()) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
                         "cannot shrink volume " + name + ": it has " + volume.sizeMib()
                                 + " MiB and can only grow. Copy its files into a smaller volume instead");
             }
-            Verb verb = picture.allHaveLevel(HostEntry.SIZES_LEVEL) ? Verb.EXTEND : Verb.GROW;
-            return contents.send(picture, verb, name, volume.sized(sizeMib), volume.origin())
+            return contents.send(picture, Verb.EXTEND, name, volume.sized(sizeMib), volume.origin())
                     .thenCompose(done -> contents.recordSize(name, done, sizeMib)
                             .thenApply(grown -> requireFileSystem(grown, done.reply())));
         });

@@ -2,7 +2,6 @@ package dev.stardust.ops.event;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
-import dev.stardust.cluster.event.Happening;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;
@@ -13,6 +12,7 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
+import dev.stardust.vm.upgrade.OldValues;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -37,8 +37,7 @@ final class EventServiceTest {
 
     private static List<Integer> marked(Picture picture) {
         Set<Event> vmRequests = EVENTS.stream()
-                .filter(event ->
-                        LegacyEvents.isVmRequest(new Happening(1, 0, event.kind(), event.name(), event.text(), "")))
+                .filter(event -> OldValues.isVmRequest(event.kind(), event.name(), event.text()))
                 .collect(Collectors.toSet());
         List<Event> all = EventService.markEarlierVms(EVENTS, vmRequests, picture);
         return IntStream.range(0, all.size())

@@ -8,7 +8,6 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.dataformat.cbor.CBORFactory;
 import dev.stardust.chunk.file.SealedJson;
 import dev.stardust.cluster.protocol.StableCborSerializer;
-import dev.stardust.cluster.protocol.WireVersion;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;

@@ -10,7 +10,6 @@ import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.StopCause;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VmEntry;
@@ -58,7 +57,7 @@ public record Deploy(
         this(deployment, packedVms, options, null, replyTo);
     }
 
-    /** Creates the request that adds a VM from a backup. With a cause, the VM stays stopped, which needs {@link HostEntry#BACKUP_LEVEL}. */
+    /** Creates the request that adds a VM from a backup. With a cause, the VM stays stopped. */
     public static Deploy ofRestored(VmEntry vm, StopCause stopped, ActorRef<Scheduler.Decided> replyTo) {
         return new Deploy(
                 "", CompressedVmList.of(List.of(vm)), new DeployOptions(false, Set.of(), true), stopped, replyTo);

@@ -44,8 +44,7 @@ final class DeployParts {
                 .put(packedVms)
                 .put(packedOptions)
                 .array();
-        // An older leader reveals itself by refusing the first part, which must therefore not be the last.
-        int count = Math.max(2, all.length / MAX_MESSAGE_BYTES + 1);
+        int count = all.length / MAX_MESSAGE_BYTES + 1;
         int size = all.length / count + 1;
         String upload = UUID.randomUUID().toString();
         return IntStream.range(0, count)

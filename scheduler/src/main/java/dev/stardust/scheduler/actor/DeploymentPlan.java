@@ -20,7 +20,6 @@ import dev.stardust.scheduler.placement.Placer;
 import dev.stardust.vm.catalog.ContainerRules;
 import dev.stardust.vm.catalog.DeploymentEntry;
 import dev.stardust.vm.catalog.DeploymentStatus;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.NetworkClaims;
@@ -191,19 +190,7 @@ public final class DeploymentPlan {
                 plan::outcome);
         plan.networkClaims =
                 NetworkClaims.of(picture, unplaced.stream().map(Step::entry).toList());
-        if (wanted.stream().map(vm -> vm.spec().linux()).anyMatch(linux -> linux != null && linux.layered())) {
-            picture.requireLevel(HostEntry.DENSITY_LEVEL);
-        }
-        wanted.stream().filter(vm -> vm.ruled().idleTimeoutS() != null).forEach(vm -> requireCanSleep(picture, vm));
-        if (wanted.stream().anyMatch(vm -> vm.ruled().gc() != null)) {
-            picture.requireLevel(HostEntry.HOTPLUG_LEVEL);
-        }
-        if (options.revision() != null && options.revision().overrides() != null) {
-            picture.requireLevel(HostEntry.NETWORK_LEVEL);
-        }
-        if (options.update() != null || wanted.stream().anyMatch(DeploymentPlan::hasPolicies)) {
-            picture.requireUpgraded();
-        }
+        wanted.stream().filter(vm -> vm.ruled().idleTimeoutS() != null).forEach(DeploymentPlan::requireCanSleep);
         if (options.plan() != null && !options.plan().equals(plan.id())) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
@@ -224,11 +211,6 @@ public final class DeploymentPlan {
                         ? Stream.of(Kind.VMS.put(step.vm(), step.entry()), Kind.PLACEMENTS.put(step.vm(), step.place()))
                         : Stream.of(Kind.VMS.put(step.vm(), step.entry())))
                 .toList();
-    }
-
-    private static boolean hasPolicies(VmEntry vm) {
-        return vm.rules() != null
-                || vm.spec().extras().volumes().stream().anyMatch(volume -> volume.replicated() != null);
     }
 
     private void requireStorableRevision() {
@@ -288,15 +270,15 @@ public final class DeploymentPlan {
         }
     }
 
-    /** An existing VM keeps its id. A new VM gets none while older nodes run, because they would drop it. */
+    /** An existing VM keeps its id. */
     private VmEntry identified(VmEntry wanted) {
         VmEntry before = picture.vms().get(wanted.spec().name());
-        String id = null;
+        String id;
         if (before != null) {
             id = before.spec().id();
         } else if (options.back() && wanted.spec().id() != null) {
             id = wanted.spec().id(); // A VM from a backup still owns its snapshots and its persistent memory.
-        } else if (picture.allHaveLevel(HostEntry.VM_TRACKING_LEVEL)) {
+        } else {
             id = UUID.randomUUID().toString().replace("-", "");
         }
         return wanted.with(wanted.spec().withId(id));
@@ -455,7 +437,7 @@ public final class DeploymentPlan {
 
     /** Returns the work that follows this plan's transaction, which clients follow by {@code id}. */
     Rollout rollout(String id) {
-        boolean stored = options.revision() != null && picture.allHaveLevel(HostEntry.VM_TRACKING_LEVEL);
+        boolean stored = options.revision() != null;
         RolloutEntry entry = new RolloutEntry(
                 id,
                 RolloutEntry.State.UPDATING,
@@ -588,8 +570,7 @@ public final class DeploymentPlan {
         return ops;
     }
 
-    private static void requireCanSleep(Picture picture, VmEntry vm) {
-        picture.requireLevel(HostEntry.DENSITY_LEVEL);
+    private static void requireCanSleep(VmEntry vm) {
         SaveRestrictions.whySleepless(vm.spec()).ifPresent(why -> {
             throw new ClusterException(
                     ErrorCode.USAGE, "VM " + vm.spec().name() + " cannot have an idle timeout: " + why);

@@ -85,16 +85,10 @@ public final class Leader {
     private CompletionStage<Decision> send(
             String host, String deployment, List<Function<ActorRef<Decided>, Scheduler.Command>> parts) {
         return ask(host, "deploying", parts.get(0)).thenCompose(decision -> {
-            if (decision == null || parts.size() == 1) {
+            if (decision == null || decision.decided().code() != null || parts.size() == 1) {
                 return CompletableFuture.completedStage(decision);
             }
-            if (decision.decided().code() != null) {
-                throw new ClusterException(
-                        ErrorCode.REFUSED,
-                        "cannot deploy " + deployment
-                                + ": the leader runs an older Stardust version, which does not accept a"
-                                + " deployment of this size from another node. Upgrade the leader, or deploy through it");
-            }
+
             return send(host, deployment, parts.subList(1, parts.size()));
         });
     }
@@ -181,7 +175,7 @@ public final class Leader {
             Function<Boolean, String> lost,
             int unanswered,
             Retry handover) {
-        // Limits the polling rate, because an older scheduler responds immediately.
+        // Limits the polling rate.
         CompletionStage<Void> due = Hosts.later(FOLLOW_EVERY, () -> CompletableFuture.completedStage(null));
         return hosts.<Scheduler.Command, Progress>ask(
                         decision.host(),

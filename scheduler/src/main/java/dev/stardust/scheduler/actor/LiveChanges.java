@@ -6,7 +6,6 @@ import dev.stardust.scheduler.actor.DeploymentPlan.Step;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.Reconfigure;
 import dev.stardust.vm.actor.VmState;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResizeEntry;
 import dev.stardust.vm.catalog.SpecChange;
@@ -46,10 +45,9 @@ public record LiveChanges(Map<String, Map<String, String>> needsRestart) {
     /** Asks the hosts for a dry run. Fails if a living host does not respond, so that a slow host causes no restart. */
     public static CompletionStage<LiveChanges> ask(
             HostDesk hosts, Picture picture, String deployment, List<VmEntry> wanted, DeployOptions options) {
-        if (!picture.allHaveLevel(HostEntry.HOTPLUG_LEVEL)
-                || wanted.stream()
-                        .noneMatch(vm -> vm.spec().linux() != null
-                                && picture.vms().containsKey(vm.spec().name()))) {
+        if (wanted.stream()
+                .noneMatch(vm -> vm.spec().linux() != null
+                        && picture.vms().containsKey(vm.spec().name()))) {
             return CompletableFuture.completedStage(NONE);
         }
         Map<String, Map<String, String>> verdicts = new ConcurrentHashMap<>();

@@ -19,7 +19,6 @@ import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.catalog.ArrivalEntry;
 import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.MoveEntry;
@@ -148,15 +147,14 @@ public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.
         }
     }
 
-    /** The source itself wakes a sleeping VM, if it can put the VM back to sleep afterwards. */
+    /** The source itself wakes a sleeping VM, and the target puts it back to sleep. */
     private CompletionStage<?> prepare(HostDesk hosts, Picture picture) {
         return hosts.look(attempt.source(), attempt.vm()).thenCompose(view -> {
-            boolean staysSuspended = picture.allHaveLevel(HostEntry.OFFLINE_MOVE_LEVEL)
-                    && view.filter(vm -> vm.in(VmState.SLEEPING) || vm.pausedByUser())
-                            .isPresent();
+            boolean staysSuspended = view.filter(vm -> vm.in(VmState.SLEEPING) || vm.pausedByUser())
+                    .isPresent();
             return staysSuspended
                     ? CompletableFuture.completedStage(null)
-                    : wake(hosts, picture)
+                    : wake(hosts)
                             .thenCompose(awake ->
                                     GcRequest.before(GcPolicy.MIGRATION, hosts, picture, attempt.vm(), MAX_GC_S))
                             .thenAccept(collected -> {});
@@ -164,14 +162,12 @@ public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.
     }
 
     /** The reservation keeps the VM awake. If it does not wake, its host refuses the migration. */
-    private CompletionStage<?> wake(HostDesk hosts, Picture picture) {
-        return picture.allHaveLevel(HostEntry.DENSITY_LEVEL)
-                ? hosts.tell(
-                        attempt.source(),
-                        attempt.vm(),
-                        WAKE_TIMEOUT,
-                        told -> new HostActor.Act(attempt.vm(), HostActor.Verb.WAKE, told))
-                : CompletableFuture.completedStage(null);
+    private CompletionStage<?> wake(HostDesk hosts) {
+        return hosts.tell(
+                attempt.source(),
+                attempt.vm(),
+                WAKE_TIMEOUT,
+                told -> new HostActor.Act(attempt.vm(), HostActor.Verb.WAKE, told));
     }
 
     private CompletionStage<Void> begin(Catalog catalog, HostDesk hosts, VmEntry vm, Optional<ArrivalEntry> arrival) {

@@ -7,7 +7,6 @@ import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.catalog.ArrivalEntry;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ClusterSetting;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import java.util.HashSet;
@@ -53,9 +52,7 @@ final class Rebalancer {
     void tick() {
         Picture picture = catalog.now();
         long nowMs = nowMs();
-        if ((pausedUntilMs != 0 && nowMs < pausedUntilMs)
-                || !ClusterSetting.REBALANCE.isOn(picture)
-                || !picture.allHaveLevel(HostEntry.UPKEEP_LEVEL)) {
+        if ((pausedUntilMs != 0 && nowMs < pausedUntilMs) || !ClusterSetting.REBALANCE.isOn(picture)) {
             return;
         }
         Set<String> busy = busyHosts(picture);

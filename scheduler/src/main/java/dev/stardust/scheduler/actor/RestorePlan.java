@@ -11,7 +11,6 @@ import dev.stardust.vm.catalog.ClusterSubnet;
 import dev.stardust.vm.catalog.DeploymentEntry;
 import dev.stardust.vm.catalog.DeploymentSnapshot;
 import dev.stardust.vm.catalog.DeploymentStatus;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.NetworkMember;
 import dev.stardust.vm.catalog.Picture;
@@ -71,7 +70,6 @@ public final class RestorePlan {
 
     /** Throws with the reason if the request is refused. */
     public static RestorePlan of(Picture picture, Wanted wanted) {
-        picture.requireLevel(HostEntry.CLONES_LEVEL);
         DeploymentSnapshot.require(picture, wanted.snapshot());
         requireOwnNames(picture, wanted);
         for (String vm : picture.index().vmsOf(wanted.deployment())) {

@@ -6,7 +6,6 @@ import dev.stardust.cluster.registry.Op;
 import dev.stardust.scheduler.actor.DeploymentPlan.Step;
 import dev.stardust.vm.catalog.DeploymentStatus;
 import dev.stardust.vm.catalog.DiskReplicas;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
@@ -72,13 +71,12 @@ final class Rollout {
     /** The new VMs that an undo does not delete. */
     private final Set<String> kept = ConcurrentHashMap.newKeySet();
 
-    /** @param storable false for a single VM, and while older nodes run that would not resume the rollout */
+    /** @param storable false for a single VM */
     Rollout(String deployment, RolloutEntry entry, List<Step> steps, boolean storable, Picture picture) {
         long bytes = steps.stream()
                 .mapToLong(step -> Kind.VMS.write(step.entry()).length() + STEP_BYTES)
                 .sum();
         boolean batched = storable
-                && picture.allHaveLevel(HostEntry.RESILIENCE_LEVEL)
                 && (steps.size() > MAX_STEPS / 4
                         || bytes > MAX_BYTES / 2
                         || !DeploymentStatus.stepKeys(picture, deployment).isEmpty());

@@ -24,7 +24,6 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.RestoreEntry;
 import dev.stardust.vm.catalog.RolloutEntry;
 import dev.stardust.vm.catalog.SecretReferences;
-import dev.stardust.vm.catalog.VmEntry;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayDeque;
@@ -40,7 +39,6 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.Function;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.AbstractBehavior;
@@ -203,12 +201,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     /** The auto-removed VMs that had exited at the previous check. */
     private Set<AutoRemovedVms.Ended> exited = Set.of();
 
-    private Scheduler(
-            ActorContext<Command> context,
-            Catalog catalog,
-            Hosts hosts,
-            EventLog events,
-            Function<VmEntry, CompletionStage<VmEntry>> resize) {
+    private Scheduler(ActorContext<Command> context, Catalog catalog, Hosts hosts, EventLog events) {
         super(context);
         this.events = events;
         hostEvents = new HostEventLogger(events);
@@ -218,7 +211,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         snapshots = new ScheduledSnapshots(catalog, this.hosts, Instant::now);
         jobs = new ScheduledJobs(catalog, this.hosts, events, Instant::now);
         idleClones = new IdleClones(catalog, this.hosts);
-        MoveRequests requests = new MoveRequests(context.getSelf(), context.getSystem(), events, resize);
+        MoveRequests requests = new MoveRequests(context.getSelf(), context.getSystem());
         moves = MoveExecutor.onLeader(catalog, this.hosts, events, requests::submit);
         drains = new DrainController(catalog, this.hosts, moves);
         rebalancer = new Rebalancer(catalog, this.hosts, moves);
@@ -231,23 +224,14 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
 
     /** Creates a scheduler that logs its automatic decisions as events. */
     public static Behavior<Command> create(Catalog catalog, Hosts hosts, EventLog events) {
-        return create(catalog, hosts, events, CompletableFuture::completedStage);
-    }
 
-    /**
-     * Creates a scheduler that grows the disks of a stopped VM when it moves the VM.
-     *
-     * @param resize returns an entry whose disks have the sizes of its revision
-     */
-    public static Behavior<Command> create(
-            Catalog catalog, Hosts hosts, EventLog events, Function<VmEntry, CompletionStage<VmEntry>> resize) {
         return Behaviors.setup(context -> Behaviors.withTimers(timers -> {
             timers.startTimerWithFixedDelay(new Housekeeping(), TIDY_EVERY);
             timers.startTimerWithFixedDelay(new ExpireSecrets(), EXPIRE_EVERY);
             timers.startTimerWithFixedDelay(new Drain(), DRAIN_EVERY);
             timers.startTimerWithFixedDelay(new ResumeRollouts(), RESUME_EVERY);
             timers.startTimerWithFixedDelay(new Watch(), WATCH_EVERY);
-            return new Scheduler(context, catalog, hosts, events, resize);
+            return new Scheduler(context, catalog, hosts, events);
         }));
     }
 
@@ -267,7 +251,6 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                 .onMessage(ResumeRollouts.class, this::onResumeRollouts)
                 .onMessage(Watch.class, this::onWatch)
                 .onMessage(Ended.class, this::onEnded)
-                .onMessage(SchedulerV1.Deploy.class, this::onDeployV1)
                 .build();
     }
 
@@ -306,7 +289,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     }
 
     private boolean decides() {
-        return catalog.leaderTerm().isPresent() || catalog.isLeaderOlder();
+        return catalog.leaderTerm().isPresent();
     }
 
     private CompletionStage<WishPlan> decide(SchedulerRequest request, String id) {
@@ -315,7 +298,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         return catalog.change("planning a request", picture -> {
                     OptionalLong term = catalog.leaderTerm();
                     plannedIn.set(term.orElse(0));
-                    if (!decides()) {
+                    if (term.isEmpty()) {
                         throw new IllegalStateException("this node is not the leader");
                     }
                     if (request.reserves()) {
@@ -342,7 +325,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                                                 + " is busy: it, or another VM of its deployment, is being deployed, snapshotted or restored. Wait for that to finish,"
                                                 + " and try again. A changed file replaces a deploy that is stuck");
                             });
-                    return term.isPresent() ? plan.inTerm(term.getAsLong()) : plan.inAnyTerm();
+                    return plan.inTerm(term.getAsLong());
                 })
                 .thenCompose(plan -> plan.commitMore(catalog, plannedIn.get()));
     }
@@ -454,8 +437,6 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                     .due(catalog.now(), Instant.now())
                     .forEach(request -> onRequest(new SnapshotDeployment(
                             request, getContext().getSystem().ignoreRef())));
-        }
-        if (decides()) {
             getContext()
                     .pipeToSelf(
                             AutoRemovedVms.ended(catalog.now(), hosts),
@@ -474,12 +455,6 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                 .forEach(vm -> onRequest(
                         new Remove(vm.vm(), false, getContext().getSystem().ignoreRef())));
         exited = ended.vms();
-        return this;
-    }
-
-    private Behavior<Command> onDeployV1(SchedulerV1.Deploy deploy) {
-        ActorRef<Command> self = getContext().getSelf();
-        getContext().spawnAnonymous(V1DeployAdapter.create(deploy, catalog.now(), self));
         return this;
     }
 

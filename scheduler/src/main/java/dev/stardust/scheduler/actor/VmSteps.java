@@ -33,8 +33,6 @@ import java.util.stream.Collectors;
  * keep it. Has no side effects.
  */
 final class VmSteps {
-    /** The first wire version in which a host can change an existing VM. */
-    private static final int CHANGES_VMS = 2;
 
     private final Picture picture;
     private final String deployment;
@@ -487,13 +485,7 @@ final class VmSteps {
             throw new ClusterException(
                     ErrorCode.CONFLICT, "VM " + name + " is being migrated: try again when the migration has finished");
         }
-        HostEntry host = picture.hosts().get(place.host());
-        if (host != null && host.speaks() < CHANGES_VMS) {
-            throw new ClusterException(
-                    ErrorCode.REFUSED,
-                    "cannot change VM " + name + " (" + String.join(", ", differences) + "): its host " + host.name()
-                            + " runs an older Stardust. Upgrade that host first");
-        }
+
         List<String> drift = before.drift() == null
                 ? List.of()
                 : before.drift().stream()

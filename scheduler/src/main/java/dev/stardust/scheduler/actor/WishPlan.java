@@ -53,14 +53,6 @@ record WishPlan(Set<String> vms, List<VmChange> changes, Change<?> change, Work 
         return new Change<>(when, change.then(), this);
     }
 
-    /**
-     * Returns the transaction without a term condition. Used under an older leader, when each node plans its own
-     * requests.
-     */
-    Change<WishPlan> inAnyTerm() {
-        return new Change<>(change.when(), change.then(), this);
-    }
-
     /** The work that follows a plan's commit. */
     interface Work {
         /**

@@ -14,7 +14,6 @@ import dev.stardust.cluster.registry.Registry;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.WatchEvent;
 import dev.stardust.vm.actor.LocalRoots;
-import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Roots;
 import dev.stardust.vm.image.LayerFiles;
 import java.io.IOException;
@@ -127,10 +126,7 @@ public final class HostCollection implements AutoCloseable {
 
         private synchronized void onEvent(WatchEvent event) {
             try {
-                // Skip volume replicas: each batch writes its chunks again, and a later entry references all that are
-                // needed.
-                if (event instanceof WatchEvent.Written written
-                        && !written.entry().key().startsWith(Kind.REPLICAS.key(""))) {
+                if (event instanceof WatchEvent.Written written) {
                     all.add(written.entry());
                 } else if (event instanceof WatchEvent.Resync) {
                     spoiled = "its node missed changes to the cluster state during garbage collection: try again";

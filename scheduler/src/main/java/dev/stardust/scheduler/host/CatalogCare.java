@@ -22,7 +22,6 @@ import dev.stardust.vm.catalog.GcStats;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Mirrors;
-import dev.stardust.vm.catalog.OfflineMove;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
 import dev.stardust.vm.catalog.ReadOnlyCopy;
@@ -112,24 +111,17 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
     }
 
     @Override
-    public boolean allowsHotplug() {
-        return catalog.now().allHaveLevel(HostEntry.HOTPLUG_LEVEL);
-    }
-
-    @Override
     public Optional<String> keepsAwake(VmRecord vm) {
         Picture now = catalog.now();
-        return now.allHaveLevel(HostEntry.DENSITY_LEVEL)
-                ? now.goingTo(vm.name())
-                        // The local view may not yet show that a migration to this host has finished.
-                        .filter(target -> !target.equals(host))
-                        .map(target -> "it is migrating. Try again when the migration has finished")
-                : Optional.of("a host runs an older Stardust version. Upgrade it first");
+        return now.goingTo(vm.name())
+                // The local view may not yet show that a migration to this host has finished.
+                .filter(target -> !target.equals(host))
+                .map(target -> "it is migrating. Try again when the migration has finished");
     }
 
     @Override
     public boolean overcommits() {
-        return Overcommit.appliesTo(catalog.now(), host) && catalog.now().allHaveLevel(HostEntry.DENSITY_LEVEL);
+        return Overcommit.appliesTo(catalog.now(), host);
     }
 
     @Override
@@ -201,7 +193,7 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
                             + " off and remove it with 'stardust node rm --force'");
         }
         if (!isGuarded(vm)) {
-            OfflineMove.requireStartMayContinue(now, vm.name());
+
             return null;
         }
         return () -> (fence.isArmed() || now.find(Kind.DRAINS, host).isPresent()
@@ -211,7 +203,6 @@ public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog ev
                     if (!picture.isAt(vm.name(), host, vm.epoch())) {
                         throw elsewhere(vm);
                     }
-                    OfflineMove.requireStartMayContinue(picture, vm.name());
                 });
     }
 

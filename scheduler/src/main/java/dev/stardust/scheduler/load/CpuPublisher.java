@@ -4,7 +4,6 @@ import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.CpuUseEntry;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.driver.Capability;
@@ -42,10 +41,7 @@ public final class CpuPublisher implements AutoCloseable {
                 || !picture.living().contains(host)) {
             return;
         }
-        if (!picture.allHaveLevel(HostEntry.CPU_LOAD_LEVEL)) {
-            reports.withdraw();
-            return;
-        }
+
         try {
             meter.measure(vm -> picture.isOn(vm, host) && canMigrate(picture, vm))
                     .flatMap(sample -> report.add(picture, sample))

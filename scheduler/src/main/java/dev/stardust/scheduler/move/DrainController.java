@@ -12,7 +12,6 @@ import dev.stardust.scheduler.placement.DrainPlan.Step;
 import dev.stardust.scheduler.placement.MovePlan;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.StopCause;
-import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.DrainEntry;
@@ -109,7 +108,7 @@ public final class DrainController {
         status.thenCompose(views -> catalog.current()).thenAccept(picture -> {
             if (picture.find(Kind.DRAINS, host).isPresent()) {
                 DrainPlanner.current(picture, hosts, host, status)
-                        .thenAcceptBoth(status, (plan, views) -> choose(picture, host, plan, views, seen, surveyNs));
+                        .thenAccept(plan -> choose(picture, host, plan, seen, surveyNs));
             }
         });
     }
@@ -120,8 +119,7 @@ public final class DrainController {
     }
 
     /** @param seen the result of {@link #restartsSeen} before the hosts were asked */
-    private synchronized void choose(
-            Picture picture, String host, DrainPlan plan, Map<String, VmView> views, long seen, long surveyNs) {
+    private synchronized void choose(Picture picture, String host, DrainPlan plan, long seen, long surveyNs) {
         long nowMs = System.currentTimeMillis();
         triedMs.keySet().removeIf(item -> !item.isThere(picture));
         answeredNs.keySet().retainAll(triedMs.keySet());
@@ -136,9 +134,6 @@ public final class DrainController {
         long free = MAX_CONCURRENT_MOVES
                 - steps.keySet().stream()
                         .filter(item -> steps.get(item).fate() == Fate.MOVING || mayHaveStartedSince(item, surveyNs))
-                        .count()
-                - views.values().stream()
-                        .filter(view -> isStoppingToMove(picture, view))
                         .count();
         Predicate<Item> restarts = item -> !item.isVolume()
                 && plan.moveOf(item.name())
@@ -191,11 +186,7 @@ public final class DrainController {
         if (step instanceof MoveStep.Live) {
             plan.volumes().forEach(volume -> migrations.remove(Item.volume(volume, host)));
         }
-        // A copy or a shutdown does not count as an attempt to move the VM, which can therefore follow at once.
-        if (step instanceof MoveStep.BySnapshot snapshot && snapshot.running()) {
-            executor.start(step);
-            return true;
-        }
+        // A copy does not count as an attempt to move the VM, which can therefore follow at once.
         boolean copies =
                 step instanceof MoveStep.Offline offline && offline.move().copies();
         return attempt(picture, copies ? Item.volume(step.name(), host) : item, step, nowMs);
@@ -239,7 +230,7 @@ public final class DrainController {
             DrainEntry drain = picture.all(Kind.DRAINS).get(offline.source());
             return drain.failureOf(names.get(0)).isPresent() ? List.of() : names;
         }
-        return step instanceof MoveStep.Live ? List.of(step.name()) : List.of();
+        return List.of(step.name());
     }
 
     private boolean isDue(Item item, RetryPolicy retry, long nowMs) {
@@ -271,14 +262,5 @@ public final class DrainController {
                         List.of(now.unchanged(Kind.DRAINS, host)),
                         DrainEntry.recordFailure(now, host, names, cause),
                         null));
-    }
-
-    /** With older nodes, a container is stopped before its move has a reservation. */
-    private static boolean isStoppingToMove(Picture picture, VmView view) {
-        return view.in(VmState.STOPPING)
-                && picture.goingTo(view.name()).isEmpty()
-                && picture.find(Kind.VMS, view.name())
-                        .filter(DrainPlan::movesByRestart)
-                        .isPresent();
     }
 }

@@ -18,7 +18,7 @@ final class InterruptedStart {
      * Releases the step's reservation if the source does not know the step. The stage never fails, because a reservation
      * that stays expires by itself.
      */
-    static CompletionStage<Void> release(Catalog catalog, HostDesk hosts, MoveStep.Transfer step) {
+    static CompletionStage<Void> release(Catalog catalog, HostDesk hosts, MoveStep step) {
         return MigrationClient.progress(hosts.hosts(), step.source(), step.id(), "reading the progress of the move")
                 .thenCompose(progress -> progress.known()
                         ? CompletableFuture.<Void>completedStage(null)
@@ -26,7 +26,7 @@ final class InterruptedStart {
                 .exceptionally(failure -> null);
     }
 
-    private static Change<Void> release(Picture picture, MoveStep.Transfer step) {
+    private static Change<Void> release(Picture picture, MoveStep step) {
         if (step instanceof MoveStep.Offline offline) {
             return offline.move().release(picture, "");
         }

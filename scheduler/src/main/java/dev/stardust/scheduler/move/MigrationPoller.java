@@ -20,7 +20,7 @@ import java.util.function.Consumer;
 record MigrationPoller(
         Catalog catalog,
         HostDesk hosts,
-        MoveStep.Transfer step,
+        MoveStep step,
         String fromName,
         String toName,
         Consumer<MigrationProgress> listener) {

@@ -14,7 +14,6 @@ import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.StopCause;
 import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import java.time.Duration;
@@ -54,9 +53,9 @@ public final class MoveExecutor {
     public interface Listener {
         Listener NONE = new Listener() {};
 
-        default void progress(MoveStep.Transfer step, MigrationProgress progress) {}
+        default void progress(MoveStep step, MigrationProgress progress) {}
 
-        default void finished(MoveStep.Transfer step, MigrationProgress result) {}
+        default void finished(MoveStep step, MigrationProgress result) {}
     }
 
     private final Catalog catalog;
@@ -107,15 +106,12 @@ public final class MoveExecutor {
 
     /** Starts one step, for a caller that chooses again after each. Completes when the step has started. */
     CompletionStage<?> start(MoveStep step) {
-        if (step instanceof MoveStep.BySnapshot snapshot && snapshot.running()) {
-            String source = snapshot.attempt().source();
-            return shutDown(source, step.name(), StopCause.leaving(catalog.now().hostName(source)));
-        }
+
         return scheduler.apply(step).<Void>thenApply(started -> null).exceptionallyCompose(failure -> {
             CompletionStage<Void> failed = CompletableFuture.failedStage(failure);
             boolean leaderWentDown = Causes.of(failure).getCause() instanceof HostWatch.HostGone;
-            return leaderWentDown && step instanceof MoveStep.Transfer transfer
-                    ? InterruptedStart.release(catalog, hosts, transfer).thenCompose(released -> failed)
+            return leaderWentDown
+                    ? InterruptedStart.release(catalog, hosts, step).thenCompose(released -> failed)
                     : failed;
         });
     }
@@ -126,7 +122,7 @@ public final class MoveExecutor {
     }
 
     /** Runs one step, and returns its last progress. */
-    public CompletionStage<MigrationProgress> run(MoveStep.Transfer step, Consumer<MigrationProgress> progress) {
+    public CompletionStage<MigrationProgress> run(MoveStep step, Consumer<MigrationProgress> progress) {
         return start(step).thenCompose(started -> follow(step, progress));
     }
 
@@ -152,9 +148,7 @@ public final class MoveExecutor {
             Function<List<MoveRun>, CompletionStage<Void>> work) {
         String job = UUID.randomUUID().toString();
         PendingMove.Owner owner = ownerIn(picture);
-        // An older node would collect no garbage while the cluster state has a key that it does not know.
-        boolean stores = picture.allHaveLevel(HostEntry.MOVES_LEVEL)
-                && (moves.size() > 1 || moves.stream().anyMatch(move -> MovePlan.takesSteps(picture, move.vm())));
+        boolean stores = moves.size() > 1 || moves.stream().anyMatch(move -> MovePlan.takesSteps(picture, move.vm()));
         List<MoveRun> runs = new ArrayList<>();
         Map<String, Op> entries = new TreeMap<>();
         for (ChosenMove move : moves) {
@@ -303,7 +297,7 @@ public final class MoveExecutor {
     }
 
     /** Follows a step that has started. Fails with the reason if the step does not arrive. */
-    CompletionStage<MigrationProgress> follow(MoveStep.Transfer step, Consumer<MigrationProgress> progress) {
+    CompletionStage<MigrationProgress> follow(MoveStep step, Consumer<MigrationProgress> progress) {
         String from = catalog.now().hostName(step.source());
         String to = catalog.now().hostName(step.target());
         return new MigrationPoller(catalog, hosts, step, from, to, progress)

@@ -38,7 +38,7 @@ final class MoveRun {
     private boolean unattended;
 
     /** The last step, if the scheduler has not confirmed its start. */
-    private MoveStep.Transfer unconfirmed;
+    private MoveStep unconfirmed;
 
     MoveRun(
             MoveExecutor executor,
@@ -167,7 +167,7 @@ final class MoveRun {
     }
 
     private CompletionStage<Void> step(Picture picture, MovePlan plan) {
-        MoveStep.Transfer step = MoveStep.next(picture, plan, move);
+        MoveStep step = MoveStep.next(picture, plan, move);
         unconfirmed = step;
         return executor.start(step)
                 .thenCompose(started -> follow(step))
@@ -175,7 +175,7 @@ final class MoveRun {
                         step.vms().containsAll(plan.vms()) ? CompletableFuture.completedStage(null) : nextStep());
     }
 
-    private CompletionStage<Void> follow(MoveStep.Transfer step) {
+    private CompletionStage<Void> follow(MoveStep step) {
         unconfirmed = null;
         // A step that has started may interrupt the VMs, and a user has asked for that only once.
         unattended &= move.mode() == ChosenMove.Mode.AUTO_REBALANCE;

@@ -3,7 +3,6 @@ package dev.stardust.scheduler.move;
 import dev.stardust.migration.core.Attempt;
 import dev.stardust.migration.core.Terms;
 import dev.stardust.scheduler.placement.MovePlan;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.OfflineMove;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
@@ -19,17 +18,14 @@ public sealed interface MoveStep {
     /** Returns the id of the host that the move goes to. */
     String target();
 
-    /** A step in which the source sends data to the target, and reports its progress. */
-    sealed interface Transfer extends MoveStep {
-        String id();
+    String id();
 
-        String source();
+    String source();
 
-        /** Returns the VMs that change their host; empty if only volumes are sent. */
-        Set<String> vms();
+    /** Returns the VMs that change their host; empty if only volumes are sent. */
+    Set<String> vms();
 
-        boolean hasArrived(Picture picture);
-    }
+    boolean hasArrived(Picture picture);
 
     /**
      * A live migration.
@@ -37,7 +33,7 @@ public sealed interface MoveStep {
      * @param why see {@link ChosenMove#why}
      * @param automatic whether automatic rebalancing chose it
      */
-    record Live(Attempt attempt, String why, Terms terms, boolean automatic) implements Transfer {
+    record Live(Attempt attempt, String why, Terms terms, boolean automatic) implements MoveStep {
         public static Live of(Picture picture, String vm, String target, String why) {
             return new Live(newAttempt(picture, vm, target), why, Terms.USUAL, false);
         }
@@ -78,7 +74,7 @@ public sealed interface MoveStep {
      *
      * @param restarts the VMs that may be shut down for it
      */
-    record Offline(OfflineMove move, String name, Set<String> restarts, Terms terms) implements Transfer {
+    record Offline(OfflineMove move, String name, Set<String> restarts, Terms terms) implements MoveStep {
         public static Offline ofVolume(Picture picture, String volume, String target, String why, Terms terms) {
             return new Offline(
                     OfflineMove.of(picture, List.of(), List.of(volume), target, why), volume, Set.of(), terms);
@@ -110,51 +106,24 @@ public sealed interface MoveStep {
         }
     }
 
-    /**
-     * A move through the chunk store, which the leader itself runs for a drain in a cluster with older nodes.
-     *
-     * @param running whether the VM still runs. The step then only shuts it down
-     */
-    record BySnapshot(Attempt attempt, boolean running) implements MoveStep {
-        @Override
-        public String name() {
-            return attempt.vm();
-        }
-
-        @Override
-        public String target() {
-            return attempt.target();
-        }
-    }
-
     /** Returns the next step of a plan, with the default options. */
     static MoveStep next(Picture picture, MovePlan plan, String target, String why) {
-        return plan.method() == MovePlan.Method.SNAPSHOT
-                ? new BySnapshot(
-                        newAttempt(picture, plan.next(), target),
-                        !plan.restarts().isEmpty())
-                : nextTransfer(picture, plan, target, why, Terms.USUAL, false);
+        return next(picture, plan, target, why, Terms.USUAL, false);
     }
 
     /** Returns the next step of a chosen move. */
-    static Transfer next(Picture picture, MovePlan plan, ChosenMove move) {
-        return nextTransfer(
+    static MoveStep next(Picture picture, MovePlan plan, ChosenMove move) {
+        return next(
                 picture, plan, move.target(), move.why(), move.terms(), move.mode() == ChosenMove.Mode.AUTO_REBALANCE);
     }
 
-    private static Transfer nextTransfer(
+    private static MoveStep next(
             Picture picture, MovePlan plan, String target, String why, Terms terms, boolean automatic) {
         OfflineMove offline = plan.offlineStep(picture, target, why).orElse(null);
         if (offline != null) {
             return offline.copies()
                     ? new Offline(offline, offline.volumes().get(0), Set.of(), terms)
                     : new Offline(offline, plan.next(), plan.restarts(), terms);
-        }
-        if (!terms.equals(Terms.USUAL)) {
-            picture.requireUpgraded();
-        }
-        if (terms.postCopy()) {
-            picture.requireLevel(HostEntry.LIVE_MOVE_LEVEL);
         }
         return new Live(newAttempt(picture, plan.next(), target), why, terms, automatic);
     }

@@ -1,12 +1,10 @@
 package dev.stardust.scheduler.placement;
 
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
 import dev.stardust.vm.catalog.DrainEntry;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.MoveEntry;
 import dev.stardust.vm.catalog.OfflineMove;
@@ -215,9 +213,7 @@ public final class DrainPlan {
 
     private void planMove(String vm, Set<String> settled) {
         try {
-            MovePlan move = picture.allHaveLevel(HostEntry.OFFLINE_MOVE_LEVEL)
-                    ? MovePlan.of(picture, hosts, vm, views, member -> restartOf(views.get(member)))
-                    : withOlderNodes(picture.vms().get(vm), views.get(vm));
+            MovePlan move = MovePlan.of(picture, hosts, vm, views, member -> restartOf(views.get(member)));
             if (move.method() == MovePlan.Method.LIVE
                     && move.vms().stream()
                             .anyMatch(other ->
@@ -257,40 +253,12 @@ public final class DrainPlan {
                 && picture.vms().get(vm).passing() == null;
     }
 
-    /** Older nodes move only running VMs, containers, and stopped VMs that could fail over. */
-    private MovePlan withOlderNodes(VmEntry vm, VmView view) {
-        boolean stopped = MovePlan.isStopped(view);
-        Optional<String> obstacle;
-        if (stopped) {
-            obstacle = Optional.of("its state is " + view.state()
-                            + ", and a host with an older Stardust version moves only running VMs")
-                    .filter(why -> !isRelocatable(picture, view));
-        } else if (view.pausedByUser()) {
-            obstacle = Optional.of("it is paused. Run 'stardust unpause " + view.name() + "'");
-        } else if (movesByRestart(vm)) {
-            obstacle = FailoverPlan.relocationObstacle(picture, vm);
-        } else {
-            return MovePlan.of(picture, view.name(), views, MovePlan.Restart.NEVER);
-        }
-        if (obstacle.isPresent()) {
-            throw new ClusterException(ErrorCode.REFUSED, obstacle.get());
-        }
-        List<String> alone = List.of(view.name());
-        return new MovePlan(
-                MovePlan.Method.SNAPSHOT,
-                alone,
-                List.of(),
-                List.of(),
-                stopped ? Set.of() : Set.copyOf(alone),
-                MovePlan.demandOf(picture, hosts, alone));
-    }
-
     private void place(List<Demand> demands) {
         for (Decision decision : Placer.place(hosts, demands)) {
             if (decision instanceof Decision.Placed placed) {
                 MovePlan move = moves.get(placed.demand().vm());
                 // A deadline ends the wait for a running VM.
-                boolean waits = drain.stopAtMs() == null && move.method() != MovePlan.Method.SNAPSHOT;
+                boolean waits = drain.stopAtMs() == null;
                 Optional<String> failure = failureOf(move)
                         .filter(cause ->
                                 waits || move.vms().stream().map(views::get).allMatch(MovePlan::isStopped));
@@ -321,11 +289,6 @@ public final class DrainPlan {
     /** Whether a VM cannot migrate live, so that a drain stops it and starts it on the target with its disks. */
     public static boolean movesByRestart(VmEntry vm) {
         return !vm.spec().hypervisor().driver().has(Capability.SAVE_MEMORY);
-    }
-
-    /** Whether a VM is stopped, waits for a restart by its policy, and may run on another host. */
-    public static boolean isRelocatable(Picture picture, VmView view) {
-        return MovePlan.isStopped(view) && view.toRun() && FailoverPlan.canMoveStopped(picture, view.name());
     }
 
     /**

@@ -6,7 +6,6 @@ import dev.stardust.cluster.registry.Op;
 import dev.stardust.vm.catalog.ArrivalEntry;
 import dev.stardust.vm.catalog.DiskReplicas;
 import dev.stardust.vm.catalog.GuardEntry;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.LeftBehind;
 import dev.stardust.vm.catalog.Mirrors;
@@ -79,8 +78,7 @@ public final class FailoverPlan {
         demands.sort(
                 Demand.placementOrder(looking.get(demands.get(0).vm()).from().host()));
         List<HostView> hosts = HostView.of(picture);
-        Placer placer = new Placer(
-                hosts.stream().filter(host -> picture.isUpgraded(host.id())).toList());
+        Placer placer = new Placer(hosts);
         Set<String> grouped = new HashSet<>();
         for (Demand demand : demands) {
             List<String> group = MovePlan.sharingVolumes(picture, demand.vm());
@@ -218,40 +216,6 @@ public final class FailoverPlan {
             }
         }
         return Optional.empty();
-    }
-
-    /**
-     * Whether another host may start a stopped VM from a copy of its disks. An older node could start the VM during the
-     * move, and a host that has not confirmed a change may have other disks and volumes than the VM's entry names.
-     */
-    static boolean canMoveStopped(Picture picture, String vm) {
-        return picture.allHaveLevel(HostEntry.VM_TRACKING_LEVEL)
-                && picture.find(Kind.VMS, vm)
-                        .filter(entry -> (picture.failsOver(entry) || DrainPlan.movesByRestart(entry))
-                                && relocationObstacle(picture, entry).isEmpty())
-                        .isPresent();
-    }
-
-    /** Returns what ties a VM to its host even while it is stopped. */
-    static Optional<String> relocationObstacle(Picture picture, VmEntry entry) {
-        if (entry.awaitsHost()) {
-            return Optional.of(
-                    entry.ruled().schedule() == null
-                            ? "a deploy is changing it"
-                            : "it has not run since a deploy changed it");
-        }
-        if (entry.passing() != null) {
-            return Optional.of("it was started with --rm, so a restart would remove it");
-        }
-        if (!entry.spec().extras().folders().isEmpty()) {
-            return Optional.of("it mounts a host directory");
-        }
-        return entry.spec().extras().volumes().stream()
-                .filter(volume -> volume.readOnly() && volume.replicated() == null)
-                .findFirst()
-                .map(volume -> "its volume " + volume.name() + " is read-only")
-                .or(() -> VolumeGroup.usedByOthers(picture, entry).map("other VMs also use its volume "::concat))
-                .or(() -> volumeObstacle(picture, entry));
     }
 
     /** Returns the entry with which another host boots a VM from the disks that were {@code saved} while it was stopped. */

@@ -4,7 +4,6 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Mirrors;
 import dev.stardust.vm.catalog.MoveEntry;
@@ -45,9 +44,7 @@ public record MovePlan(
     public enum Method {
         LIVE,
         /** The disks go from node to node while the VM is stopped. */
-        OFFLINE,
-        /** Like {@link #OFFLINE}, but through the chunk store. A drain uses it while the cluster has older nodes. */
-        SNAPSHOT
+        OFFLINE
     }
 
     /** Whether a running VM may be restarted for the move. A container needs no permission. */
@@ -86,14 +83,7 @@ public record MovePlan(
                 .toList();
         Set<String> restarts = new TreeSet<>(running);
         live.forEach(restarts::remove);
-        if (live.size() < group.size()) {
-            if (!picture.allHaveLevel(HostEntry.OFFLINE_MOVE_LEVEL)
-                    && restarts.contains(vm)
-                    && restart.apply(vm) != Restart.ALWAYS) {
-                picture.requireMovable(vm);
-            }
-            picture.requireLevel(HostEntry.OFFLINE_MOVE_LEVEL);
-        }
+
         group.stream()
                 .filter(member -> !live.contains(member))
                 .forEach(member -> requireUnbound(picture, picture.vms().get(member), views.get(member)));
@@ -346,7 +336,6 @@ public record MovePlan(
     /** Fails unless a volume can move on its own: no VM uses it, or it returns to the host of all its VMs. */
     public static void requireMovableVolume(Picture picture, String volume) {
         requireFilled(picture, volume);
-        picture.requireLevel(HostEntry.OFFLINE_MOVE_LEVEL);
         List<String> users = picture.usersOf(volume);
         if (!users.isEmpty() && hostAwaiting(picture, volume).isEmpty()) {
             throw new ClusterException(

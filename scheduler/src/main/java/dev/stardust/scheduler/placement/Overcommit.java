@@ -1,7 +1,6 @@
 package dev.stardust.scheduler.placement;
 
 import dev.stardust.vm.catalog.ClusterSetting;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.MemoryUseEntry;
 import dev.stardust.vm.catalog.Picture;
@@ -24,7 +23,7 @@ public final class Overcommit {
     public static boolean appliesTo(Picture picture, String host) {
         return ClusterSetting.OVERCOMMIT.isOn(picture)
                 && picture.find(Kind.HOSTS, host)
-                        .filter(entry -> entry.level() >= HostEntry.DENSITY_LEVEL && entry.system() == null)
+                        .filter(entry -> entry.system() == null)
                         .isPresent();
     }
 

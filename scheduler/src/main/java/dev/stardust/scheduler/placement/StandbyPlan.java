@@ -2,7 +2,6 @@ package dev.stardust.scheduler.placement;
 
 import dev.stardust.cluster.ring.Zones;
 import dev.stardust.vm.catalog.ClusterSetting;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.MirrorEntry;
 import dev.stardust.vm.catalog.MirrorEntry.Copy;
@@ -75,8 +74,7 @@ public final class StandbyPlan {
         Predicate<String> takesCopy = host -> picture.living().contains(host)
                 && (hasCopy(host)
                         || (!picture.full().contains(host)
-                                && picture.find(Kind.SILENT, host).isEmpty()))
-                && picture.hosts().get(host).level() >= HostEntry.MIRROR_LEVEL;
+                                && picture.find(Kind.SILENT, host).isEmpty()));
         boolean found = true;
         while (found && chosen.size() < wantedCopies(picture)) {
             found = choose(host -> overdue.contains(host)

@@ -20,7 +20,6 @@ import dev.stardust.vm.actor.VolumeOrder;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.DeploymentSnapshot;
 import dev.stardust.vm.catalog.DeploymentStatus;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.NetworkMember;
 import dev.stardust.vm.catalog.Picture;
@@ -103,7 +102,6 @@ public final class DeploymentSnapshotter {
     /** Returns the VMs that a snapshot includes: those of the current revision. Throws if the deployment cannot be saved now. */
     public static List<String> members(Picture picture, String deployment) {
         picture.require(Kind.DEPLOYMENTS, "deployment", deployment);
-        picture.requireLevel(HostEntry.CLONES_LEVEL);
         Map.Entry<Integer, Revision> last = Revision.all(picture, deployment).lastEntry();
         if (last == null || last.getValue().packed() == null) {
             throw new ClusterException(

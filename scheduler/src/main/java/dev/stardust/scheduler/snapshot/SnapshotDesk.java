@@ -16,7 +16,6 @@ import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.LongRequests;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.DeploymentStatus;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
@@ -46,7 +45,7 @@ import org.apache.pekko.actor.typed.ActorRef;
 
 /** The snapshot service. It asks hosts to save VMs, and adds, protects and removes snapshots in the cluster state. */
 public final class SnapshotDesk {
-    /** For an older host, which reports no progress. */
+
     private static final Duration SAVE_TIMEOUT = Duration.ofHours(2);
 
     private static final Duration STALL_LIMIT = Duration.ofMinutes(10);
@@ -149,16 +148,11 @@ public final class SnapshotDesk {
                 .filter(entry -> SaveRestrictions.savesOnlyDisks(entry.spec()))
                 .isPresent();
         if (onlyDisks && label.part() == null) {
-            // An older node would give the host directories to clones.
-            picture.requireLevel(HostEntry.HOTPLUG_LEVEL);
             return new Keeping(how.quiesce(), true, how.level());
         }
-        if (!picture.allHaveLevel(HostEntry.HOTPLUG_LEVEL)) {
-            return new Keeping(how.quiesce(), how.disksAlone(), how.level(), how.devices());
-        }
+
         String parent = label.first() ? "" : SnapshotAncestry.latestMemory(picture, vm);
-        // A host that is down now may be asked to restore the snapshot before its upgrade.
-        boolean patches = picture.hosts().values().stream().allMatch(host -> host.level() >= HostEntry.PATCH_LEVEL);
+
         return new Keeping(
                 how.quiesce(),
                 how.disksAlone(),
@@ -168,7 +162,7 @@ public final class SnapshotDesk {
                 label.part() == null ? null : true,
                 how.disksAlone() ? null : parent,
                 null,
-                patches ? true : null);
+                true);
     }
 
     /** Returns null unless the reports are wanted and the VM is running. */
@@ -271,7 +265,7 @@ public final class SnapshotDesk {
                     if (!saved.error().isEmpty()) {
                         throw new ClusterException(ErrorCode.REFUSED, saved.error());
                     }
-                    // A host with an older node does not report the id.
+                    // A record that 0.1 wrote has no id.
                     ResolvedSpec spec = sized(picture, saved.spec())
                             .withId(picture.vms().get(vm).spec().id());
                     return new BaseSaver.Saved(
@@ -333,7 +327,7 @@ public final class SnapshotDesk {
      */
     public <R> CompletionStage<R> ask(
             Picture picture, String host, String what, Function<ActorRef<R>, HostActor.Command> message) {
-        requireKeeps(picture, host);
+
         CompletableFuture<R> answer =
                 hosts.ask(host, SAVE_TIMEOUT, what, message).toCompletableFuture();
         failWithNode(picture, host, what, answer);
@@ -347,11 +341,9 @@ public final class SnapshotDesk {
             Subject subject,
             String what,
             Function<ActorRef<R>, HostActor.Command> message) {
-        requireKeeps(picture, host);
+
         LongRequests requests = new LongRequests(hosts, picture, host, subject);
-        CompletableFuture<R> answer = requests.ask(
-                        requests.reportsProgress() ? STALL_LIMIT : SAVE_TIMEOUT, what, message)
-                .toCompletableFuture();
+        CompletableFuture<R> answer = requests.ask(STALL_LIMIT, what, message).toCompletableFuture();
         failWithNode(picture, host, what, answer);
         return answer;
     }
@@ -365,16 +357,6 @@ public final class SnapshotDesk {
         } else if (!answer.isDone()) {
             Background.shared()
                     .after("host-watch", POLL_INTERVAL.toMillis(), () -> failWithNode(asked, host, what, answer));
-        }
-    }
-
-    /** Throws if the host's version does not support snapshots. */
-    public static void requireKeeps(Picture picture, String host) {
-        if (!picture.hosts().get(host).savesVms()) {
-            throw new ClusterException(
-                    ErrorCode.REFUSED,
-                    "host " + picture.hostName(host)
-                            + " runs an older Stardust that does not support snapshots: upgrade it first");
         }
     }
 
@@ -396,7 +378,7 @@ public final class SnapshotDesk {
             throw new ClusterException(
                     ErrorCode.REFUSED,
                     "cannot take a snapshot with --type " + label.part().type() + ": VM " + vm
-                            + " is not running, or its host runs an older Stardust. Omit --type");
+                            + " is not running. Omit --type");
         }
         return register("recording a snapshot of VM " + vm, picture -> {
             String name = label.name() == null ? next(picture, vm) : label.name();

@@ -7,7 +7,6 @@ import dev.stardust.cluster.registry.Compare;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.scheduler.placement.FailoverPlan;
 import dev.stardust.vm.catalog.DeploymentSnapshot;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.SnapshotEntry;
@@ -112,12 +111,9 @@ final class SnapshotRetention {
         return new Change<>(when, then, name);
     }
 
-    /** Sets or clears the protection of a snapshot. An older node would ignore a protection, so none may run. */
+    /** Sets or clears the protection of a snapshot. */
     static Change<String> protect(Picture picture, String name, boolean protect) {
         SnapshotEntry snapshot = SnapshotDesk.find(picture, name);
-        if (protect) {
-            picture.requireLevel(HostEntry.VM_TRACKING_LEVEL);
-        }
         return new Change<>(
                 List.of(picture.unchanged(Kind.SNAPSHOTS, name)),
                 List.of(Kind.SNAPSHOTS.put(name, snapshot.marked(SnapshotEntry.PROTECTED, protect))),

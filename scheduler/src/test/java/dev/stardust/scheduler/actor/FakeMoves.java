@@ -44,7 +44,7 @@ final class FakeMoves {
     final Catalog catalog;
     final EventLog events = EventLog.inMemory();
     final List<String> log = new CopyOnWriteArrayList<>();
-    final CompletableFuture<MoveStep.Transfer> hanging = new CompletableFuture<>();
+    final CompletableFuture<MoveStep> hanging = new CompletableFuture<>();
 
     /** By the step's line in {@link #log}. Other steps arrive. */
     final Map<String, Result> results = new ConcurrentHashMap<>();
@@ -74,7 +74,7 @@ final class FakeMoves {
     }
 
     private CompletionStage<?> submit(MoveStep submitted) {
-        MoveStep.Transfer step = (MoveStep.Transfer) submitted;
+        MoveStep step = (MoveStep) submitted;
         String line = !(step instanceof MoveStep.Offline offline)
                 ? "migrate " + step.name()
                 : offline.move().copies() ? "copy " + offline.move().volumes() : "restart " + offline.restarts();
@@ -99,7 +99,7 @@ final class FakeMoves {
                 : CompletableFuture.completedStage(null);
     }
 
-    void arrive(MoveStep.Transfer step) {
+    void arrive(MoveStep step) {
         if (step instanceof MoveStep.Offline offline) {
             commit(offline.move().commit(catalog.now()));
             return;

@@ -73,7 +73,7 @@ class MoveExecutorTest {
         MovePlan plan = MovePlan.of(now(), vm, Map.of(), mode.restart());
         return cluster.onNode("c").run(now(), chosen(vm, mode), plan, new MoveExecutor.Listener() {
             @Override
-            public void finished(MoveStep.Transfer step, MigrationProgress result) {
+            public void finished(MoveStep step, MigrationProgress result) {
                 finished.add(step.name());
                 afterStep.run();
             }
@@ -92,7 +92,7 @@ class MoveExecutorTest {
                 Causes.of(assertThrows(CompletionException.class, () -> await(migrate("x", Mode.MIGRATE))));
     }
 
-    private MoveStep.Transfer hangAt(String step, Runnable request) {
+    private MoveStep hangAt(String step, Runnable request) {
         cluster.results.put(step, Result.HANGS);
         request.run();
         return await(cluster.hanging);
@@ -202,8 +202,7 @@ class MoveExecutorTest {
 
     @Test
     void theLeaderTakesOverOnlyFromADeadNodeAndWaitsForTheRunningStep() {
-        MoveStep.Transfer running =
-                hangAt("migrate p", () -> runAll(cluster.onNode("c"), Mode.REBALANCE, "q", "p", "x"));
+        MoveStep running = hangAt("migrate p", () -> runAll(cluster.onNode("c"), Mode.REBALANCE, "q", "p", "x"));
         elect();
         MoveExecutor leader = cluster.onLeader();
         Map<String, String> stored = now().all(Kind.PENDING_MOVES);
@@ -224,7 +223,7 @@ class MoveExecutorTest {
     void theLeaderRepeatsTheStepThatANodeRestartHasAbortedWithTheSameOptions() {
         hangAt("migrate y", () -> migrate("x", Mode.MIGRATE));
         elect(Kind.ALIVE.put("c", "next boot"), Kind.BOOKINGS.delete("y"));
-        MoveStep.Transfer repeated = hangAt("migrate y", cluster.onLeader()::resumeAbandoned);
+        MoveStep repeated = hangAt("migrate y", cluster.onLeader()::resumeAbandoned);
         assertEquals(7, ((MoveStep.Live) repeated).terms().mibPerSecond());
     }
 

@@ -77,11 +77,6 @@ public interface Care {
         return false;
     }
 
-    /** Returns whether all hosts can run VMs that have headroom for hotplug. */
-    default boolean allowsHotplug() {
-        return true;
-    }
-
     /** Returns those of the host's CPU features that a booting guest gets. */
     default CpuFeatureSet cpuBaseline(CpuFeatureSet host) {
         return host;

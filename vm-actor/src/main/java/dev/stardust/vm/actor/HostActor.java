@@ -2,7 +2,6 @@ package dev.stardust.vm.actor;
 
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.vm.actor.host.LocalHostActor;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.spec.Keeping;
 import dev.stardust.vm.worker.DeviceFault;
@@ -12,10 +11,8 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
-import java.util.function.Function;
 import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorRef;
-import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.AbstractBehavior;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
 import org.apache.pekko.actor.typed.javadsl.Receive;
@@ -196,24 +193,6 @@ public abstract class HostActor extends AbstractBehavior<HostActor.Command> {
 
     protected HostActor(ActorContext<Command> context) {
         super(context);
-    }
-
-    /**
-     * Creates the actor, without VMs.
-     *
-     * @deprecated Use {@code LocalHostActor.behavior}.
-     */
-    @Deprecated
-    @SuppressWarnings("InlineMeSuggester")
-    public static Behavior<Command> create(
-            String hostId,
-            VmHost host,
-            SerialLogs logs,
-            Consoles consoles,
-            GuestWork guests,
-            BaseSaver bases,
-            Function<String, Optional<RemoteMachine>> machines) {
-        return LocalHostActor.behavior(hostId, host, logs, consoles, guests, bases, machines);
     }
 
     @Override

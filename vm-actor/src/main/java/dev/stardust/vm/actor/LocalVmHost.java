@@ -3,7 +3,6 @@ package dev.stardust.vm.actor;
 import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.BlockingTasks;
-import dev.stardust.vm.actor.hook.StandardHooks;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.layout.DataLayout;
@@ -41,47 +40,6 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
     private final VmHooks hooks;
     private final VmRecords records;
     private final BlockingTasks blocking;
-
-    /**
-     * Creates a host that fetches saved memory completely before it starts a VM.
-     *
-     * @param data the node's data directory
-     * @param blocking executor for file I/O, external programs and waiting for chunks
-     * @deprecated Use the constructor that takes the hooks.
-     */
-    @Deprecated
-    @SuppressWarnings("InlineMeSuggester")
-    public LocalVmHost(
-            Path data,
-            RingTier chunks,
-            VmDisks disks,
-            Workers workers,
-            HostNetwork network,
-            Hypervisors hypervisors,
-            SavedBoots boots,
-            Executor blocking) {
-        this(data, chunks, disks, null, workers, network, hypervisors, boots, blocking);
-    }
-
-    /**
-     * Creates a host that can load saved memory lazily.
-     *
-     * @deprecated Use the constructor that takes the hooks.
-     */
-    @Deprecated
-    @SuppressWarnings("InlineMeSuggester")
-    public LocalVmHost(
-            Path data,
-            RingTier chunks,
-            VmDisks disks,
-            LazyMemories lazy,
-            Workers workers,
-            HostNetwork network,
-            Hypervisors hypervisors,
-            SavedBoots boots,
-            Executor blocking) {
-        this(data, chunks, disks, lazy, workers, network, hypervisors, boots, blocking, StandardHooks::of);
-    }
 
     /**
      * @param lazy null if saved memory is always fetched completely

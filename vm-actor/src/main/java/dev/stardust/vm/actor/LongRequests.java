@@ -4,8 +4,6 @@ import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Watchdog;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.vm.catalog.HostEntry;
-import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.volume.HostTasks.Subject;
 import java.time.Duration;
@@ -20,23 +18,13 @@ public record LongRequests(HostDesk desk, Picture picture, String host, Subject 
     /** Pekko keeps a request for this long if its response is lost. */
     private static final Duration MAX_TIME = Duration.ofDays(7);
 
-    /** Returns whether the host's version has a {@link ProgressMeter}. */
-    public boolean reportsProgress() {
-        return picture.find(Kind.HOSTS, host)
-                .filter(entry -> entry.level() >= HostEntry.SIZES_LEVEL)
-                .isPresent();
-    }
-
     /**
-     * Sends a request that fails once the host has reported no progress for {@code limit}. An older host must respond
-     * within that time.
+     * Sends a request that fails once the host has reported no progress for {@code limit}.
      *
      * @param what the activity for error messages, such as "starting VM web"
      */
     public <R> CompletionStage<R> ask(Duration limit, String what, Function<ActorRef<R>, HostActor.Command> message) {
-        if (!reportsProgress()) {
-            return desk.ask(host, limit, what, message);
-        }
+
         return Watchdog.watch(
                 Background.shared(),
                 desk.ask(host, MAX_TIME, what, message),
@@ -48,7 +36,7 @@ public record LongRequests(HostDesk desk, Picture picture, String host, Subject 
                                 + " s (see 'stardust node ls' and the node's log): " + what));
     }
 
-    /** Asks for the progress. Only a host that {@link #reportsProgress} responds. */
+    /** Asks for the progress. */
     public CompletionStage<ProgressMeter.Report> query(boolean cancel) {
         return desk.hosts()
                 .<ProgressMeter.Query, ProgressMeter.Report>ask(

@@ -41,11 +41,6 @@ record MirrorServices(HostServices host, ChunkNode chunks, Supplier<EventLog> ev
     }
 
     @Override
-    public void endReplica(String name) throws IOException {
-        host.replicas.orElseThrow().end(name);
-    }
-
-    @Override
     public String seal(DiskLayers copy) throws IOException {
         ChunkTier ring = chunks.tier();
         String manifest = new LayerSealer(chunks).seal(copy, ring).hex();

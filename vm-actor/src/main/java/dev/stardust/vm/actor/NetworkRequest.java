@@ -6,7 +6,7 @@ import java.util.List;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
- * A request about the cluster network, for a host with {@link dev.stardust.vm.catalog.HostEntry#NETWORK_LEVEL}.
+ * A request about the cluster network.
  *
  * @param vm the VM's name; empty for {@link Verb#PROBE}
  * @param timeoutS the limit of {@link Verb#DRAIN}

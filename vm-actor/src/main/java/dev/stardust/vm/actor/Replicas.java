@@ -3,18 +3,14 @@ package dev.stardust.vm.actor;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.cluster.event.EventLog;
 import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.mirror.host.HostMirrors;
 import dev.stardust.vm.mirror.host.MirrorHost;
 import dev.stardust.vm.mirror.host.PeerPort;
-import dev.stardust.vm.spec.Keeping;
 import dev.stardust.vm.volume.DiskReplicator;
 import dev.stardust.vm.volume.VolumeReplicator;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
-import java.util.List;
-import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /**
@@ -33,24 +29,9 @@ public final class Replicas implements AutoCloseable {
      */
     public record Mirroring(PeerPort peers, MirrorHost.Planner planner, Supplier<EventLog> events) {}
 
-    /**
-     * Creates a service that replicates only to the chunk store.
-     *
-     * @param temporary a directory for temporary files
-     */
-    public Replicas(String self, Catalog catalog, ChunkNode chunks, LocalVmHost host, BaseSaver saver, Path temporary) {
-        this(self, catalog, chunks, host, saver, temporary, new Mirroring(new PeerPort(null), null, null));
-    }
-
-    /** Creates a service that uses mirrors after {@link HostMirrors#start}. */
+    /** @param temporary a directory for temporary files */
     public Replicas(
-            String self,
-            Catalog catalog,
-            ChunkNode chunks,
-            LocalVmHost host,
-            BaseSaver saver,
-            Path temporary,
-            Mirroring mirroring) {
+            String self, Catalog catalog, ChunkNode chunks, LocalVmHost host, Path temporary, Mirroring mirroring) {
         HostServices services = host.services();
         try {
             mirrors = new HostMirrors(
@@ -61,29 +42,9 @@ public final class Replicas implements AutoCloseable {
         } catch (IOException e) {
             throw new UncheckedIOException("cannot read the records of replicated disks: " + e.getMessage(), e);
         }
-        replicator = new VolumeReplicator(
-                self,
-                catalog,
-                chunks,
-                services.disks.volumes(),
-                mirrors,
-                volume -> saver.atVolume(
-                        new VolumeOrder(VolumeOrder.Verb.KEEP, volume.name(), volume.sizeMib(), volume.content(), null),
-                        false),
-                temporary);
-        disks = new DiskReplicator(
-                replicator, mirrors, catalog, chunks, services.disks::outbox, vm -> storeDisks(saver, vm));
-    }
+        replicator = new VolumeReplicator(self, catalog, chunks, services.disks.volumes(), mirrors, temporary);
 
-    private static CompletionStage<ResolvedSpec> storeDisks(BaseSaver saver, ResolvedSpec vm) {
-        ResolvedSpec own = vm.withExtras(vm.extras().toBuilder()
-                .volumes(List.of())
-                .persistentMemory(null)
-                .build());
-        return saver.finished(vm.name())
-                .thenCompose(idle -> saver.saveDisks(
-                        VmRecord.of(vm.name(), own, 0, VmState.STOPPED, ""), new Keeping(false, true, 0)))
-                .thenApply(BaseSaver.Saved::spec);
+        disks = new DiskReplicator(replicator, mirrors, catalog, chunks);
     }
 
     public DiskReplicator disks() {
@@ -98,15 +59,8 @@ public final class Replicas implements AutoCloseable {
         return replicator;
     }
 
-    /** Starts to replicate any new writes from the workers. Does not block. */
-    public void look() {
-        replicator.poll();
-        mirrors.wake();
-    }
-
     @Override
     public void close() {
         mirrors.close();
-        replicator.close();
     }
 }

@@ -4,7 +4,6 @@ import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.vm.actor.BootPlanner.Keys;
 import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.StartSource;
@@ -142,10 +141,7 @@ public final class SavedBoots {
 
     /** Returns whether a VM that is about to boot gets a kernel boot. */
     public boolean sharesKernel(ResolvedSpec vm) {
-        // A host that is down counts too, because the VM may later migrate to it.
-        return used
-                && BootKey.sharesKernel(vm)
-                && catalog.now().hosts().values().stream().allMatch(host -> host.level() >= HostEntry.BOOT_LEVEL);
+        return used && BootKey.sharesKernel(vm);
     }
 
     /**
@@ -157,7 +153,7 @@ public final class SavedBoots {
         boolean skips = skipping.remove(cold.name());
         gone(cold.name());
         Keys keys = Keys.NONE;
-        if (used && !skips && catalog.now().keepsMemory().isEmpty()) {
+        if (used && !skips) {
             ResolvedSpec spec = cold.spec();
             String kernel = sharesKernel(spec) ? BootKey.ofKernel(spec, hypervisors.machine(spec)) : null;
             keys = new Keys(

@@ -1,6 +1,9 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.hypervisor.machine.EndCause;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.upgrade.OldValues;
+import java.util.Objects;
 
 /**
  * A host's persistent record of one VM, stored in {@code records/NAME/vm.json}. A restarted node recovers its VMs from
@@ -55,7 +58,12 @@ public record VmRecord(
     public record Suspended(VmState state, String reason, ReasonCode reasonCode) {}
 
     public VmRecord {
-        reasonCode = reasonCode == null ? LegacyReasons.code(reason) : reasonCode;
+        if (reasonCode == null) {
+            String text = Objects.requireNonNullElse(reason, "");
+            reasonCode = OldValues.reasonCode(text)
+                    .map(ReasonCode::valueOf)
+                    .orElseGet(() -> ReasonCode.of(EndCause.decode(text)));
+        }
     }
 
     /** Creates a record without a stop cause. */

@@ -15,7 +15,7 @@ import java.util.Arrays;
  * @param exitCode the exit code of the main command; null while it is unknown
  * @param toRun whether the VM is running or will restart automatically, and nothing but a drain, a move or the shutdown of its host has stopped it
  * @param restarts the number of consecutive automatic restarts
- * @param id the VM's id; null if it has none, or an older node reports it
+ * @param id the VM's id; null if it has none
  * @param reasonCode the code of {@code reason}
  * @param operation what is being done to the VM, such as "migrating to node-2, 40%"; null if nothing is
  * @param cpuFeatures the CPU features that the guest has seen; null if there is no guest, or an older version booted it
@@ -38,10 +38,9 @@ public record VmView(
         @JsonInclude(JsonInclude.Include.NON_NULL) String operation,
         @JsonInclude(JsonInclude.Include.NON_NULL) String cpuFeatures) {
     public VmView {
-        // An older node omits these fields.
         guest = guest == null ? GuestView.NONE : guest;
         hypervisor = hypervisor == null ? "" : hypervisor;
-        reasonCode = reasonCode == null ? LegacyReasons.code(reason) : reasonCode;
+        reasonCode = reasonCode == null ? ReasonCode.OTHER : reasonCode;
     }
 
     /** Creates a view without CPU features. */

@@ -1,7 +1,6 @@
 package dev.stardust.vm.catalog;
 
 import dev.stardust.chunk.store.ChunkStore;
-import dev.stardust.cluster.protocol.WireVersion;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.LeaseKeeper;
 import dev.stardust.cluster.registry.Registry;
@@ -92,17 +91,6 @@ public final class Catalog {
      */
     public <T> CompletionStage<T> change(String what, Function<Picture, Change<T>> decide) {
         return registry.change(what, state -> decide.apply(picture));
-    }
-
-    /**
-     * Whether the leader is too old to accept this version's scheduler requests. Each node then schedules its own
-     * requests. Transactions stay safe, but two nodes may allocate the same capacity.
-     */
-    public boolean isLeaderOlder() {
-        return registry.leader()
-                .map(id -> picture.hosts().get(id))
-                .filter(host -> host.speaks() < WireVersion.CURRENT)
-                .isPresent();
     }
 
     /** Makes {@link #holding} block garbage collection through that store. */

@@ -105,20 +105,6 @@ public enum ClusterSetting {
         return picture.find(Kind.SETTINGS, label()).orElse(usual);
     }
 
-    /** Returns the feature level that all hosts need for a value, or 0. */
-    public int levelFor(String value) {
-        return value.equals(usual)
-                ? 0
-                : switch (this) {
-                    case OVERCOMMIT, KSM -> HostEntry.DENSITY_LEVEL;
-                    case CPU_BASELINE -> value.equals(CpuBaseline.CLUSTER) ? HostEntry.HARDWARE_LEVEL : 0;
-                    case CPU_RATIO -> HostEntry.CPU_LOAD_LEVEL;
-                    case REBALANCE -> value.equals("pack") ? HostEntry.CPU_LOAD_LEVEL : 0;
-                    case LEASE, COPIES, RESERVE -> HostEntry.RESILIENCE_LEVEL;
-                    default -> 0;
-                };
-    }
-
     /** Returns the length of the hosts' leases. */
     public static LeaseLength leaseLength(RegistryState state) {
         String key = Kind.SETTINGS.key(LEASE.label());

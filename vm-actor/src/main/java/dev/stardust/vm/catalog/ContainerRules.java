@@ -104,7 +104,6 @@ public final class ContainerRules {
         rawWritten.forEach(volume -> requireNoContainer(picture, volume, "a VM cannot write to"));
         for (ResolvedSpec spec : wanted) {
             if (isContainer(spec)) {
-                picture.requireLevel(HostEntry.DENSITY_LEVEL);
                 requireValid(spec);
                 requireMountable(picture, spec, rawWritten);
             }

@@ -25,10 +25,7 @@ public final class DefaultReplication {
 
     /** Whether the VM gets replicated disks at its next start. */
     public static boolean isDue(Picture picture, VmEntry vm) {
-        return wouldLoseWrites(vm)
-                && picture.hosts().size() >= LEAST_HOSTS
-                && Mirrors.areEnabled(picture)
-                && Mirrors.needsFence(picture, vm);
+        return wouldLoseWrites(vm) && picture.hosts().size() >= LEAST_HOSTS && Mirrors.needsFence(picture, vm);
     }
 
     /** Returns the running VMs that would wait for a dead host only because they started without replicated disks. */

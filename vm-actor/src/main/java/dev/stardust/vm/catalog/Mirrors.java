@@ -31,12 +31,6 @@ public final class Mirrors {
 
     private Mirrors() {}
 
-    /** Whether disks may become mirrors. An older node would fail a VM over without them, even after a downtime. */
-    public static boolean areEnabled(Picture picture) {
-        return !picture.hosts().isEmpty()
-                && picture.hosts().values().stream().allMatch(host -> host.level() >= HostEntry.MIRROR_LEVEL);
-    }
-
     public static long era(Picture picture) {
         return picture.find(Kind.SETTINGS, ERA).map(Long::parseLong).orElse(0L);
     }

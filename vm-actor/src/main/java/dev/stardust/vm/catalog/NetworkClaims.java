@@ -67,7 +67,6 @@ public final class NetworkClaims {
         if (members.isEmpty()) {
             return new Change<>(List.of(), List.of(), null);
         }
-        picture.requireLevel(HostEntry.NETWORK_LEVEL);
         NetworkClaims claims = new NetworkClaims(picture);
         claims.add(members, 0);
         return claims.change(null);
@@ -133,7 +132,6 @@ public final class NetworkClaims {
 
     /** Returns the transaction that changes the subnet. Fails with CONFLICT while it has members. */
     public static <T> Change<T> setSubnet(Picture picture, ClusterSubnet next, T result) {
-        picture.requireLevel(HostEntry.NETWORK_LEVEL);
         NetworkClaims claims = new NetworkClaims(picture);
         if (!next.equals(claims.subnet)) {
             List<String> members =

@@ -63,16 +63,6 @@ public record OfflineMove(
         return new OfflineMove(move.id, move.source, target, Map.of(), volumes, why, true);
     }
 
-    /**
-     * Fails a start in progress if the VM's disks may be copied meanwhile. An offline move first locks its VMs, and
-     * cannot lock one that is starting. A move in a cluster with older nodes relies only on its reservation.
-     */
-    public static void requireStartMayContinue(Picture picture, String vm) {
-        picture.find(Kind.BOOKINGS, vm)
-                .filter(reservation -> !reservation.attempt().startsWith(ID_PREFIX))
-                .ifPresent(reservation -> picture.requireNotRelocating(vm));
-    }
-
     /** Whether no VM takes part. Each volume then has a reservation of its own. */
     public boolean onlyVolumes() {
         return vms.isEmpty();

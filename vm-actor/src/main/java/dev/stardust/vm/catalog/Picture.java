@@ -270,20 +270,6 @@ public final class Picture {
                         .anyMatch(host -> host.getValue().isEmpty() && !living().contains(host.getKey()));
     }
 
-    /** Returns the name of a live host whose older node would restart VMs from stale saved memory, if there is one. */
-    public Optional<String> keepsMemory() {
-        return living().stream()
-                .map(hosts()::get)
-                .filter(host -> host != null && !host.savesVms())
-                .map(HostEntry::name)
-                .findFirst();
-    }
-
-    /** Whether a host's node has at least {@link HostEntry#UPKEEP_LEVEL}. */
-    public boolean isUpgraded(String host) {
-        return hasLevel(host, HostEntry.UPKEEP_LEVEL);
-    }
-
     private boolean hasLevel(String host, int level) {
         return find(Kind.HOSTS, host).filter(entry -> entry.level() >= level).isPresent();
     }
@@ -291,11 +277,6 @@ public final class Picture {
     /** Whether the nodes of all living hosts have at least that {@link HostEntry#level}. */
     public boolean allHaveLevel(int level) {
         return living().stream().allMatch(host -> hasLevel(host, level));
-    }
-
-    /** Fails with REFUSED if a live node is below {@link HostEntry#UPKEEP_LEVEL}. Such a node could undo the change. */
-    public void requireUpgraded() {
-        requireLevel(HostEntry.UPKEEP_LEVEL);
     }
 
     /** Fails with REFUSED if a live node is below that {@link HostEntry#level}. */
@@ -467,10 +448,7 @@ public final class Picture {
 
     /** Returns why a host cannot run a VM; see {@link HostEntry#unfitFor}. */
     public Optional<String> unfit(VmEntry vm, String host) {
-        if (!hasLevel(host, HostEntry.MIRROR_LEVEL)
-                && Mirrors.namesOf(vm.spec()).stream().anyMatch(all(Kind.MIRRORS)::containsKey)) {
-            return Optional.of("runs an older Stardust that cannot open its replicated disks");
-        }
+
         return find(Kind.HOSTS, host).flatMap(on -> on.unfitFor(vm.spec())).or(() -> vm.spec()
                 .clusterInterface()
                 .flatMap(member -> find(Kind.ROUTERS, host))
@@ -496,13 +474,6 @@ public final class Picture {
     /** Returns why a VM cannot migrate live, or empty. */
     public Optional<String> whyNotLive(String vm) {
         ResolvedSpec spec = vms().get(vm).spec();
-        return SaveRestrictions.whyUnsavable(spec).or(() -> spec.extras().volumes().stream()
-                .filter(volume -> !allHaveLevel(
-                        volume.readOnly() || usersOf(volume.name()).size() > 1
-                                ? HostEntry.LIVE_MOVE_LEVEL
-                                : HostEntry.UPKEEP_LEVEL))
-                .findFirst()
-                .map(volume -> "cannot migrate VM " + vm + " live with its volume " + volume.name()
-                        + ": a host runs an older Stardust version that does not support this. Upgrade it first"));
+        return SaveRestrictions.whyUnsavable(spec);
     }
 }

@@ -3,16 +3,12 @@ package dev.stardust.vm.catalog;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.store.ChunkSource;
 import dev.stardust.chunk.volume.WriteBatch;
-import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.registry.Change;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
-import java.util.function.UnaryOperator;
 
 /**
- * The replica of a volume in the chunk store, under the cluster state key {@code replicas/VOLUME}, or of a VM's own disk ({@link DiskReplicas}): a base manifest plus
+ * The replica that 0.3 or earlier has kept of a volume in the chunk store, under the cluster state key {@code replicas/VOLUME}, or of a VM's own disk ({@link DiskReplicas}): a base manifest plus
  * a chain of the write batches that the guest has flushed since. Ids are hex.
  *
  * @param holder id of the host whose local copy has all of this data, and possibly newer writes
@@ -29,16 +25,6 @@ public record ReplicaEntry(String holder, String base, String head, String since
         return new ReplicaEntry(holder, base, null, null, 0, 0);
     }
 
-    /** Returns a copy with one more batch, written by host {@code writer}. */
-    public ReplicaEntry plus(String writer, String batch, long batchBytes) {
-        return new ReplicaEntry(writer, base, batch, since, bytes + batchBytes, batches + 1);
-    }
-
-    /** Returns a copy whose base is {@code folded}, a manifest that includes all batches of {@code earlier}. */
-    public ReplicaEntry after(ReplicaEntry earlier, String folded) {
-        return new ReplicaEntry(holder, folded, head, earlier.head, bytes - earlier.bytes, batches - earlier.batches);
-    }
-
     /** Returns a copy after the holder's local copy has moved to another host. */
     ReplicaEntry heldBy(String other) {
         return new ReplicaEntry(other, base, head, since, bytes, batches);
@@ -52,25 +38,5 @@ public record ReplicaEntry(String holder, String base, String head, String since
     /** Returns the batches that the base does not include, oldest first. */
     public List<Map.Entry<ChunkId, WriteBatch>> chain(ChunkSource source) throws IOException {
         return WriteBatch.chain(id(since), id(head), source);
-    }
-
-    /**
-     * Returns the transaction that updates a volume's replica, provided that the VM still has that placement.
-     *
-     * @param next computes the new entry from the previous one, which may be null
-     */
-    public static Change<ReplicaEntry> change(
-            Picture picture, String volume, String vm, Placement place, UnaryOperator<ReplicaEntry> next) {
-        if (!picture.isAt(vm, place.host(), place.epoch())) {
-            throw new ClusterException(
-                    ErrorCode.CONFLICT,
-                    "VM " + vm + " now belongs to another host, so this host may no longer write to "
-                            + DiskReplicas.describe(volume));
-        }
-        ReplicaEntry entry = next.apply(picture.find(Kind.REPLICAS, volume).orElse(null));
-        return new Change<>(
-                List.of(picture.unchanged(Kind.PLACEMENTS, vm), picture.unchanged(Kind.REPLICAS, volume)),
-                List.of(Kind.REPLICAS.put(volume, entry)),
-                entry);
     }
 }

@@ -27,8 +27,7 @@ public record RevisionImages(Map<String, ImageEntry> byName) {
     }
 
     /**
-     * Returns the revision with an image for each name in its file. It keeps none while older nodes run, whose collectors would
-     * not see them, or if they are too many.
+     * Returns the revision with an image for each name in its file. It keeps none if they are too many.
      *
      * @param renewed the replica groups that get the cluster's current images even if the revision has others
      */
@@ -46,8 +45,7 @@ public record RevisionImages(Map<String, ImageEntry> byName) {
         }
         byte[] packed = Revision.pack(Json.write(new RevisionImages(all)));
         boolean fits = revision.packed() != null && revision.packed().length + packed.length <= MOST_BYTES;
-        return revision.withImages(
-                !all.isEmpty() && fits && picture.allHaveLevel(HostEntry.SERVICES_LEVEL) ? packed : null);
+        return revision.withImages(!all.isEmpty() && fits ? packed : null);
     }
 
     private static List<String> namesIn(VmSpec vm) {

@@ -11,6 +11,7 @@ import dev.stardust.vm.spec.FolderMount;
 import dev.stardust.vm.spec.VmSpec;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.spec.Workload;
+import dev.stardust.vm.upgrade.OldValues;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -142,7 +143,7 @@ public record SnapshotEntry(
 
     /** Whether the snapshot has that mark. */
     public boolean has(String mark) {
-        boolean olderAutomatic = spec.id() == null && LegacySnapshots.isAutomatic(message);
+        boolean olderAutomatic = spec.id() == null && OldValues.isAutomaticSnapshot(message);
         return (marks != null && marks.contains(mark)) || (olderAutomatic && mark.equals(AUTOMATIC));
     }
 

@@ -65,8 +65,6 @@ public record StoredState(String id, boolean isManifest) {
     public static void requireReadable(String reference, Picture picture) {
         if (isUntrusted(reference)) {
             picture.requireLevel(HostEntry.SAFE_DEFAULTS_LEVEL);
-        } else if (hasPrefix(reference)) {
-            picture.requireLevel(HostEntry.HARDWARE_LEVEL);
         }
     }
 

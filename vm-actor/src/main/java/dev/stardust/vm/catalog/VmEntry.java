@@ -3,12 +3,12 @@ package dev.stardust.vm.catalog;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.vm.spec.Extras;
-import dev.stardust.vm.spec.LegacyReplicaGroups;
 import dev.stardust.vm.spec.PersistentMemory;
 import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.spec.SnapshotPolicy;
 import dev.stardust.vm.spec.VmSpec;
 import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.upgrade.OldValues;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -370,7 +370,7 @@ public record VmEntry(
 
     /** Returns the replica group of a deployment's VM, also for an old entry. */
     public String replicaGroupOrGuess() {
-        return replicaGroup != null ? replicaGroup : LegacyReplicaGroups.guess(spec.name());
+        return replicaGroup != null ? replicaGroup : OldValues.replicaGroup(spec.name());
     }
 
     /** Whether a deployment's VM is in one of these replica groups. */

@@ -11,7 +11,6 @@ import dev.stardust.cluster.registry.Change;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ClusterSetting;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.start.HostDisks;
@@ -42,9 +41,9 @@ public final class Deduplicator implements AutoCloseable {
     /** Superseded chunks may take a twentieth of the file system. */
     private static final int GARBAGE_DIVISOR = 20;
 
-    /** The worker is from an older version, or the VM has stopped. */
+    /** The VM has stopped. */
     private static final Set<WorkerException.Code> EXPECTED =
-            Set.of(WorkerException.Code.UNKNOWN_OP, WorkerException.Code.NO_SUCH_VM, WorkerException.Code.LOST);
+            Set.of(WorkerException.Code.NO_SUCH_VM, WorkerException.Code.LOST);
 
     private final Catalog catalog;
     private final ChunkNode chunks;
@@ -106,12 +105,9 @@ public final class Deduplicator implements AutoCloseable {
                 .join();
     }
 
-    /** During an upgrade, garbage collection does not run. */
     private boolean isOn() {
         Picture picture = catalog.now();
-        return !lane.isShutdown()
-                && ClusterSetting.DEDUP.isOn(picture)
-                && picture.allHaveLevel(HostEntry.STORAGE_LEVEL);
+        return !lane.isShutdown() && ClusterSetting.DEDUP.isOn(picture);
     }
 
     /** A pass would compete with the move, whose target has been told the disk's chunks already. */

@@ -2,10 +2,7 @@ package dev.stardust.vm.disk;
 
 import static dev.stardust.vm.process.ProcessKind.BOTH;
 
-import dev.stardust.vm.export.worker.ExportOps;
 import dev.stardust.vm.process.RunsIn;
-import dev.stardust.vm.worker.WorkerOp;
-import java.util.Map;
 
 /**
  * The worker operations that capture a VM for a base or snapshot: their names and reply types. The worker writes guest
@@ -43,13 +40,13 @@ public final class BaseExport {
     /** Writes only the pages that differ from the guest's base into {@code folder}. The other pages are holes. */
     public static final String OWN = "base.own";
 
-    /** The argument that makes {@link #OP} skip RAM. Older workers ignore it. */
+    /** The argument that makes {@link #OP} skip RAM. */
     public static final String DISKS_ALONE = "disksAlone";
 
     /** The name of the RAM file, a sparse file of the RAM's size. */
     public static final String MEMORY = "memory";
 
-    /** The argument that makes {@link #MOMENT} skip the vCPU and device state. Older workers ignore it. */
+    /** The argument that makes {@link #MOMENT} skip the vCPU and device state. */
     public static final String NO_STATE = "noState";
 
     /** The argument that makes {@link #OP} leave the disks alone. */
@@ -78,7 +75,7 @@ public final class BaseExport {
 
     /**
      * The name of a file with one bit per page, lowest bit first. {@link #MEMORY} holds these pages in addition to the
-     * {@link #WINDOWS}. Older workers do not write it.
+     * {@link #WINDOWS}.
      */
     public static final String PAGES = "memory.pages";
 
@@ -87,22 +84,10 @@ public final class BaseExport {
     /**
      * The result of an export.
      *
-     * @param layers each disk's new, empty top layer, or 0 for a read-only disk; null from an older worker, which
-     *     writes its disks into the directory instead
+     * @param layers each disk's new, empty top layer, or 0 for a read-only disk
      */
     public record Reply(int[] layers) {}
 
     /** The result of {@link #MOMENT}. {@code layers} is as in {@link Reply}. */
     public record Taken(int[] layers, byte[] state, long pausedUs) {}
-
-    /**
-     * Returns the operations for a worker.
-     *
-     * @deprecated use {@link ExportOps#vmExport}
-     */
-    @Deprecated
-    @SuppressWarnings("InlineMeSuggester")
-    public static Map<String, WorkerOp> ops() {
-        return ExportOps.vmExport();
-    }
 }

@@ -12,7 +12,6 @@ import dev.stardust.chunk.volume.SharedMaps;
 import dev.stardust.chunk.volume.TieredVolume;
 import dev.stardust.chunk.volume.Volume;
 import dev.stardust.vm.mirror.CopyPaths;
-import dev.stardust.vm.worker.EventSink;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -88,7 +87,7 @@ public final class DiskOpener implements AutoCloseable {
             backend.close();
             throw e;
         }
-        events.emit(Outbox.EVENT, Map.of());
+        events.emit(DiskOps.MIRROR_OPENED, Map.of());
         return backend;
     }
 
@@ -97,18 +96,7 @@ public final class DiskOpener implements AutoCloseable {
     }
 
     private VolumeBlockBackend backend(Volume volume, DiskEvents events) {
-        return new VolumeBlockBackend(volume, new VolumeContent(volume, shared, events, System::nanoTime), null);
-    }
-
-    /**
-     * Opens a disk with any number of layers.
-     *
-     * @deprecated use {@link #openLayers}
-     */
-    @Deprecated
-    @SuppressWarnings("InlineMeSuggester")
-    public VolumeBlockBackend open(DiskLayers files, boolean readOnly, EventSink events) throws IOException {
-        return openLayers(files, readOnly, events::emit);
+        return new VolumeBlockBackend(volume, new VolumeContent(volume, shared, events, System::nanoTime));
     }
 
     private Volume base(ExtentMap named, DiskEvents events) throws IOException {

@@ -3,10 +3,7 @@ package dev.stardust.vm.disk;
 import static dev.stardust.vm.process.ProcessKind.BOTH;
 
 import dev.stardust.chunk.volume.MachineDisk;
-import dev.stardust.vm.export.worker.ExportOps;
 import dev.stardust.vm.process.RunsIn;
-import dev.stardust.vm.worker.WorkerOp;
-import java.util.Map;
 
 /** The worker operations that manage the copy-on-write layers of disks in use: their names and argument type. */
 @RunsIn(BOTH)
@@ -38,7 +35,10 @@ public final class DiskOps {
     /** Takes a {@link Commit}, and returns {@link Committed}. */
     public static final String DEDUP_COMMIT = "disk.dedup.commit";
 
-    /** Continues to encrypt the plain layers and outboxes of all disks, for a few seconds. */
+    /** The event that announces the socket of a mirror's source. */
+    public static final String MIRROR_OPENED = "outbox";
+
+    /** Continues to encrypt the plain layers of all disks, for a few seconds. */
     public static final String ENCRYPT = "disks.encrypt";
 
     private DiskOps() {}
@@ -57,15 +57,4 @@ public final class DiskOps {
 
     /** One layer of a disk. */
     public record Layer(int disk, int layer) {}
-
-    /**
-     * Returns the operations for a worker.
-     *
-     * @deprecated use {@link ExportOps#diskLayers}
-     */
-    @Deprecated
-    @SuppressWarnings("InlineMeSuggester")
-    public static Map<String, WorkerOp> ops() {
-        return ExportOps.diskLayers();
-    }
 }

@@ -8,6 +8,7 @@ import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.hypervisor.libc.LocalListener;
 import dev.stardust.hypervisor.virtio.blk.BackendAbsentException;
+import dev.stardust.hypervisor.virtio.blk.BackendWaitException;
 import dev.stardust.vm.mirror.CopyPaths;
 import dev.stardust.vm.mirror.DiskCopy;
 import dev.stardust.vm.mirror.MirrorConnection;
@@ -30,7 +31,10 @@ import org.slf4j.LoggerFactory;
  * <p>The disk of an incoming migration is still a standby copy, which the node writes to. The worker opens it for writing
  * when the node first connects, after the commit. Until then the guest's requests wait.
  */
-final class MirroredDisk implements Replication {
+final class MirroredDisk implements AutoCloseable {
+    /** A wait of this length is reported in the VM's status. */
+    private static final long USUAL_NS = TimeUnit.SECONDS.toNanos(5);
+
     private static final Logger LOG = LoggerFactory.getLogger(MirroredDisk.class);
 
     /** A pending request prevents pausing the VM, so a request gives up after this time and the device retries it. */
@@ -148,7 +152,7 @@ final class MirroredDisk implements Replication {
             while (!condition.getAsBoolean()) {
                 long leftNs = endNs - System.nanoTime();
                 if (leftNs <= 0) {
-                    throw Replication.waits();
+                    throw waits();
                 }
                 try {
                     TimeUnit.NANOSECONDS.timedWait(progress, leftNs);
@@ -176,12 +180,12 @@ final class MirroredDisk implements Replication {
     private MirrorSource awaitCapacity(long endNs) throws IOException {
         MirrorSource open = requireOpen();
         if (System.nanoTime() - flushFirstNs < 0) {
-            throw Replication.waits();
+            throw waits();
         }
         await(open::hasCapacity, endNs);
         while (node != null && node.queuedBytes() > MAX_QUEUED_BYTES) {
             if (System.nanoTime() - endNs > 0) {
-                throw Replication.waits();
+                throw waits();
             }
             LockSupport.parkNanos(QUEUE_PAUSE_NS);
         }
@@ -189,8 +193,7 @@ final class MirroredDisk implements Replication {
     }
 
     /** Each part has its own time limit, so that a large write completes on a slow link. */
-    @Override
-    public void write(long offset, long address, int length) throws IOException {
+    void write(long offset, long address, int length) throws IOException {
         for (int done = 0; done < length; done += WRITE_BYTES) {
             MirrorSource open = awaitCapacity(System.nanoTime() + REQUEST_WAIT_NS);
             // The guest may change its buffer meanwhile, and all copies must get the same bytes.
@@ -200,13 +203,11 @@ final class MirroredDisk implements Replication {
         }
     }
 
-    @Override
-    public void zero(long offset, long length) throws IOException {
+    void zero(long offset, long length) throws IOException {
         awaitCapacity(System.nanoTime() + REQUEST_WAIT_NS).zero(offset, length);
     }
 
-    @Override
-    public void flush() throws IOException {
+    void flush() throws IOException {
         MirrorSource open = requireOpen();
         long id = open.flush();
         boolean confirmed = false;
@@ -235,5 +236,12 @@ final class MirroredDisk implements Replication {
                 copy.close();
             }
         }
+    }
+
+    private static BackendWaitException waits() {
+        return new BackendWaitException(
+                "waiting for its disk writes to be replicated to other hosts",
+                USUAL_NS,
+                new IOException("the node has not replicated the previous writes yet"));
     }
 }

@@ -15,7 +15,7 @@ import java.util.function.BiConsumer;
  */
 @RunsIn(BOTH)
 public record MissedExtents(String root, int[] extents) {
-    /** The event for extents that were read. Older workers report only the misses of the memory cache. */
+    /** The event for extents that were read. */
     public static final String SHARED = "sharedMisses";
 
     /** The event for extents that a read waits for because they are not on this host. */

@@ -9,7 +9,6 @@ import dev.stardust.hypervisor.virtio.blk.BackendWaitException;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.hypervisor.virtio.blk.DiskContent;
 import dev.stardust.vm.mirror.CopyPaths;
-import dev.stardust.vm.worker.EventSink;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.concurrent.TimeUnit;
@@ -26,7 +25,7 @@ public final class VolumeBlockBackend implements BlockBackend {
     private volatile Volume volume;
 
     /** Null for an unreplicated disk. */
-    private Replication replication;
+    private MirroredDisk mirror;
 
     /** Null unless a worker has opened the disk. */
     private final VolumeContent content;
@@ -36,18 +35,17 @@ public final class VolumeBlockBackend implements BlockBackend {
 
     /** Takes ownership of the volume and closes it with the backend. */
     public VolumeBlockBackend(Volume volume) {
-        this(volume, null, null);
+        this(volume, null);
     }
 
-    VolumeBlockBackend(Volume volume, VolumeContent content, Replication replication) {
+    VolumeBlockBackend(Volume volume, VolumeContent content) {
         this.content = content;
         this.volume = volume;
-        this.replication = replication;
     }
 
     /** Makes this backend write to a mirror, before its first use. {@code reopen} is null unless the disk is incoming. */
     void mirror(CopyPaths paths, Path socket, MirroredDisk.Opener reopen) throws IOException {
-        replication = new MirroredDisk(
+        mirror = new MirroredDisk(
                 paths, socket, () -> reopen == null ? (MachineDisk) volume : switchTo(reopen), reopen != null);
     }
 
@@ -65,39 +63,13 @@ public final class VolumeBlockBackend implements BlockBackend {
 
     /** Whether standby hosts have the disk, so that a migration need not send it. */
     public boolean isMirrored() {
-        return replication instanceof MirroredDisk;
+        return mirror != null;
     }
 
     private void requireOpen() throws IOException {
-        if (replication instanceof MirroredDisk mirror) {
+        if (mirror != null) {
             mirror.requireOpen();
         }
-    }
-
-    /** Returns a replacement for this backend that also logs writes to an {@link Outbox} in that directory. */
-    public VolumeBlockBackend withOutbox(Path folder, DiskEvents events) {
-        return withOutboxFile(folder.resolve(Outbox.FILE), events);
-    }
-
-    /** Like {@link #withOutbox}, for the file of {@link OutboxFile#of}. */
-    public VolumeBlockBackend withOutboxFile(Path file, DiskEvents events) {
-        return new VolumeBlockBackend(volume, content, new Outbox(volume, file, events));
-    }
-
-    /**
-     * Returns a replicated replacement for this backend.
-     *
-     * @deprecated use {@link #withOutbox}
-     */
-    @Deprecated
-    @SuppressWarnings("InlineMeSuggester")
-    public VolumeBlockBackend replicated(Path folder, EventSink events) {
-        return withOutbox(folder, events::emit);
-    }
-
-    /** Whether a flush waits for other hosts. */
-    public boolean isReplicated() {
-        return replication != null;
     }
 
     /** Rejects writes to the part of the disk that a DAX window shows, because a restore rebuilds the window from it. */
@@ -118,9 +90,7 @@ public final class VolumeBlockBackend implements BlockBackend {
 
     /** Does one short step of encrypting a writable disk's files. Returns false if there was nothing to do. */
     public boolean encryptSome() throws IOException {
-        if (replication instanceof Outbox outbox) {
-            outbox.handOverPlain();
-        }
+
         return volume instanceof MachineDisk disk && disk.encryptSome();
     }
 
@@ -152,10 +122,10 @@ public final class VolumeBlockBackend implements BlockBackend {
     public void write(long offset, long address, int length) throws IOException {
         requireWritable(offset);
         try {
-            if (replication == null) {
+            if (mirror == null) {
                 volume.write(offset, address, length);
             } else {
-                replication.write(offset, address, length);
+                mirror.write(offset, address, length);
             }
         } catch (IOException e) {
             throw forDevice(e);
@@ -166,10 +136,10 @@ public final class VolumeBlockBackend implements BlockBackend {
     public void writeZeroes(long offset, long length) throws IOException {
         requireWritable(offset);
         try {
-            if (replication == null) {
+            if (mirror == null) {
                 volume.zero(offset, length);
             } else {
-                replication.zero(offset, length);
+                mirror.zero(offset, length);
             }
         } catch (IOException e) {
             throw forDevice(e);
@@ -178,7 +148,7 @@ public final class VolumeBlockBackend implements BlockBackend {
 
     @Override
     public long extent(long offset, long length) throws IOException {
-        boolean stale = replication instanceof MirroredDisk mirror && !mirror.isOpen();
+        boolean stale = mirror != null && !mirror.isOpen();
         return stale ? length : volume.extent(offset, length);
     }
 
@@ -188,10 +158,10 @@ public final class VolumeBlockBackend implements BlockBackend {
             throw new BackendWaitException(UNSETTLED, USUAL_NS, new IOException(UNSETTLED));
         }
         try {
-            if (replication == null) {
+            if (mirror == null) {
                 volume.flush();
             } else {
-                replication.flush();
+                mirror.flush();
             }
         } catch (IOException e) {
             throw forDevice(e);
@@ -220,8 +190,8 @@ public final class VolumeBlockBackend implements BlockBackend {
             content.cancelPrefetch();
         }
         try {
-            if (replication != null) {
-                replication.close();
+            if (mirror != null) {
+                mirror.close();
             }
         } finally {
             volume.close();

@@ -32,14 +32,12 @@ public final class BootHardware {
     /**
      * Returns the spec with new hardware. A VM that resumes saved memory keeps the hardware of that memory.
      *
-     * @param supported whether all hosts support hotplug, so that the VM can still migrate to any of them
      */
-    public static ResolvedSpec assign(ResolvedSpec spec, boolean supported) {
+    public static ResolvedSpec assign(ResolvedSpec spec) {
         if (!StartSource.of(spec).isColdBoot()) {
             return spec;
         }
-        boolean wanted = supported || !spec.extras().shape().equals(Shape.DEFAULT);
-        return spec.withHardware(wanted && isPossible(spec) ? of(spec) : null);
+        return spec.withHardware(isPossible(spec) ? of(spec) : null);
     }
 
     /** Adds the balloon of an overcommitted host to a VM that boots, unless the user controls the VM's balloon. */

@@ -77,7 +77,7 @@ record DiskChange(LiveVm vm) {
         HostDisks.discardDetached(name -> Optional.of(vm.spec()), next, vm.directory());
         vm.host.disks().prepareDisk(next, index);
         if (vm.host.diskReplicas().isPresent()) {
-            vm.host.diskReplicas().get().add(next, vm.epoch(), index);
+            vm.host.diskReplicas().get().add(next, index);
         }
         if (attached) {
             attach(next, Shape.disk(index));
@@ -95,9 +95,7 @@ record DiskChange(LiveVm vm) {
 
     private void grow(int index, ResolvedSpec.Disk larger) throws IOException {
         String name = Shape.disk(index);
-        if (vm.host.diskReplicas().isPresent()) {
-            vm.host.diskReplicas().get().grow(vm.spec(), index, larger.manifest());
-        }
+
         long bytes = vm.host.growth().grow(vm.spec(), index, larger.manifest(), vm.machine());
         vm.record(vm.host.growth().recover(vm.spec())); // The VM may stop before its file system has grown.
         vm.report("grew " + name + " to " + (bytes >> 20) + " MiB");

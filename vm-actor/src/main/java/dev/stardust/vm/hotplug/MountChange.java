@@ -66,8 +66,7 @@ record MountChange(LiveVm vm) {
     private void attach(VolumeMount volume) throws IOException {
         vm.host
                 .replicas()
-                .ifPresent(
-                        replicas -> LiveVm.await(replicas.prepare(vm.spec().withVolumes(List.of(volume)), vm.epoch())));
+                .ifPresent(replicas -> LiveVm.await(replicas.prepare(vm.spec().withVolumes(List.of(volume)))));
         vm.host.disks().volumes().growth().catchUp(volume);
         vm.host.disks().volumes().disk(volume);
         ResolvedSpec next = vm.with(vm.layout().withDevice(volume.serial()))

@@ -12,14 +12,7 @@ import java.util.Map;
 public record VolumeExtension(LiveVm vm, VolumeMount volume) {
     /** Returns why the file system has not grown with the volume, or an empty string. Blocks. */
     public String to(long sizeBytes) throws IOException {
-        if (volume.replicated() != null
-                && vm.host
-                        .mirrors()
-                        .filter(all -> all.isMirrored(volume.name()))
-                        .isEmpty()) {
-            throw new IOException("it still has the replicas of an older Stardust version. Restart VM "
-                    + vm.spec().name() + " first");
-        }
+
         long actualBytes = vm.host.disks().volumes().growth().extend(volume, sizeBytes, vm.machine());
         try {
             return growFileSystem(actualBytes);

@@ -1,10 +1,8 @@
 package dev.stardust.vm.memory;
 
-import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.vm.worker.MemoryLocation;
 import dev.stardust.vm.worker.RemoteMachine;
-import dev.stardust.vm.worker.WorkerException;
 import dev.stardust.vm.worker.Workers;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
@@ -128,13 +126,7 @@ public final class MemoryMeter {
     }
 
     private static CompletableFuture<Optional<MemoryLocation>> locate(RemoteMachine machine) {
-        return machine.locateMemory()
-                .thenApply(Optional::of)
-                .exceptionallyCompose(failure ->
-                        Causes.of(failure) instanceof WorkerException e && e.code() == WorkerException.Code.UNKNOWN_OP
-                                ? CompletableFuture.completedStage(Optional.empty())
-                                : CompletableFuture.failedStage(failure))
-                .toCompletableFuture();
+        return machine.locateMemory().thenApply(Optional::of).toCompletableFuture();
     }
 
     private Set<Target> targets() {

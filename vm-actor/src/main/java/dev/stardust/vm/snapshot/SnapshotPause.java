@@ -1,20 +1,15 @@
 package dev.stardust.vm.snapshot;
 
-import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.hypervisor.machine.MachineState;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.vm.disk.BaseExport;
 import dev.stardust.vm.spec.Keeping;
 import dev.stardust.vm.worker.RemoteMachine;
 import dev.stardust.vm.worker.WorkerCodec;
-import dev.stardust.vm.worker.WorkerException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 
 /**
  * Pauses a guest for a snapshot, while its worker saves the device state, writes out the remaining memory and freezes
@@ -24,15 +19,13 @@ final class SnapshotPause {
     private SnapshotPause() {}
 
     /**
-     * @param segments the chunk segments, for a worker of the first version, which copies disks instead of freezing
-     *     them
+     *
      * @param resumesGuest whether {@link BaseExport#MOMENT} would resume this machine if it is paused, which it does not do
      *     to a container
      */
     static CompletionStage<BaseExport.Taken> take(
             RemoteMachine machine,
             Path folder,
-            Path segments,
             Keeping options,
             boolean freezesDisks,
             boolean resumesGuest,
@@ -40,8 +33,6 @@ final class SnapshotPause {
         Map<String, Object> args = Map.of(
                 "folder",
                 folder.toString(),
-                "segments",
-                segments.toString(),
                 BaseExport.DISKS_ALONE,
                 options.disksAlone(),
                 BaseExport.NO_DISKS,
@@ -80,27 +71,6 @@ final class SnapshotPause {
     private static CompletionStage<BaseExport.Taken> ofRunning(
             RemoteMachine machine, Map<String, Object> args, Duration limit) {
         return machine.request(BaseExport.MOMENT, args, limit)
-                .thenApply(taken -> WorkerCodec.fromTree(taken, BaseExport.Taken.class))
-                .exceptionallyCompose(failure ->
-                        Causes.of(failure) instanceof WorkerException e && e.code() == WorkerException.Code.UNKNOWN_OP
-                                ? stepByStep(machine, args, limit)
-                                : CompletableFuture.failedStage(failure));
-    }
-
-    /** Sends pause, save and resume as separate requests, for an older worker. */
-    private static CompletionStage<BaseExport.Taken> stepByStep(
-            RemoteMachine machine, Map<String, Object> args, Duration limit) {
-        long beganNs = System.nanoTime();
-        CompletionStage<MachineState> state = machine.pause().thenCompose(paused -> machine.saveState());
-        CompletionStage<JsonNode> written = state.thenCompose(saved -> machine.request(BaseExport.OP, args, limit));
-        return written.exceptionally(failure -> null)
-                .thenCompose(over -> machine.resume())
-                .thenCompose(runs -> written.thenCombine(
-                        state,
-                        (reply, saved) -> new BaseExport.Taken(
-                                WorkerCodec.fromTree(reply, BaseExport.Reply.class)
-                                        .layers(),
-                                saved.bytes(),
-                                TimeUnit.NANOSECONDS.toMicros(System.nanoTime() - beganNs))));
+                .thenApply(taken -> WorkerCodec.fromTree(taken, BaseExport.Taken.class));
     }
 }

@@ -3,15 +3,9 @@ package dev.stardust.vm.snapshot;
 import static dev.stardust.vm.volume.LayerSealer.dataBytes;
 
 import dev.stardust.chunk.chunk.ChunkId;
-import dev.stardust.chunk.manifest.Manifest;
-import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.store.ChunkSink;
-import dev.stardust.chunk.store.ChunkTier;
-import dev.stardust.chunk.volume.DeltaVolume;
 import dev.stardust.chunk.volume.DiskLayers;
-import dev.stardust.chunk.volume.ManifestVolume;
-import dev.stardust.chunk.volume.Sealer;
 import dev.stardust.cluster.background.TaskProgress;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StoredState;
@@ -136,14 +130,7 @@ final class SnapshotWriter {
         if (spec.readOnly()) {
             return root;
         }
-        ChunkTier ring = chunks.tier();
-        if (export.layers() == null) {
-            Manifest before = ManifestStore.read(root, ring);
-            Path delta = export.folder().resolve("disk-" + index + ".delta");
-            try (DeltaVolume disk = DeltaVolume.open(delta, ManifestVolume.of(before, ring), root)) {
-                return ManifestStore.write(Sealer.seal(before, disk, sink, THREADS), sink);
-            }
-        }
+
         return seal(export, index, options, sink);
     }
 

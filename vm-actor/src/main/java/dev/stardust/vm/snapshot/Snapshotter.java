@@ -108,13 +108,12 @@ public final class Snapshotter {
                         ? FrozenDisks.prepare(machine).thenAccept(prepared -> {})
                         : CompletableFuture.completedStage(null))
                 // QEMU syncs its disks when it pauses. Flushing first keeps the pause short.
-                .thenCompose(prepared -> FrozenDisks.flush(machine).exceptionally(ofOlderWorker -> null))
+                .thenCompose(prepared -> FrozenDisks.flush(machine).exceptionally(failure -> null))
                 .thenCompose(flushed -> parent)
                 .thenCompose(loaded ->
                         capture(vm, machine, hooks, options, precopyArguments(folder(vm, machine), id, loaded)))
                 .whenComplete((files, failure) -> run.captured.complete(null));
-        CompletionStage<Snapshot> saved = export.thenCompose(files ->
-                        files.layers() == null ? CompletableFuture.completedStage(files) : flushed(machine, files))
+        CompletionStage<Snapshot> saved = export.thenCompose(files -> flushed(machine, files))
                 .thenApplyAsync(files -> store(vm, files, options, parent.join(), run), blocking)
                 .thenCompose(snapshot -> reportStored(machine, id, snapshot));
         // The caller gets the result before the disks are rebased onto the new chunks, or thawed after a failure.
@@ -217,7 +216,7 @@ public final class Snapshotter {
 
     /** Tells the worker to release the resources that it used to write out the memory. */
     public static CompletionStage<?> releaseExport(RemoteMachine machine) {
-        return machine.request(BaseExport.DONE, Map.of(), EXPORT_TIMEOUT).exceptionally(ofOlderWorker -> null);
+        return machine.request(BaseExport.DONE, Map.of(), EXPORT_TIMEOUT).exceptionally(failure -> null);
     }
 
     private static CompletionStage<Export> flushed(RemoteMachine machine, Export export) {
@@ -225,15 +224,13 @@ public final class Snapshotter {
     }
 
     private CompletionStage<?> rebaseOrThaw(ResolvedSpec vm, RemoteMachine machine, Export export, Snapshot saved) {
-        if (export.layers() == null) {
-            return CompletableFuture.completedStage(null);
-        }
+
         return saved == null
                 ? FrozenDisks.thaw(vm.name(), machine, export.layers())
                 : disks.rebase(vm, machine, export.layers(), saved.roots());
     }
 
-    /** Writes out memory before the pause. An older worker cannot, and writes all of it during the pause. */
+    /** Writes out memory before the pause. After a failure, the worker writes all of it during the pause. */
     private CompletionStage<?> precopy(RemoteMachine machine, Keeping options, Map<String, String> arguments) {
         if (options.disksAlone()) {
             return CompletableFuture.completedStage(null);
@@ -253,7 +250,6 @@ public final class Snapshotter {
         return SnapshotPause.take(
                         machine,
                         folder,
-                        DataLayout.segments(data),
                         options,
                         hasDisks(vm),
                         vm.hypervisor().driver().has(Capability.SAVE_MEMORY),
@@ -298,9 +294,7 @@ public final class Snapshotter {
         try {
             Files.createDirectories(safe.getParent());
             Files.move(export.folder(), safe);
-            if (export.layers() != null) {
-                disks.link(vm, export.layers(), links);
-            }
+            disks.link(vm, export.layers(), links);
             NativeFile save = vm.extras().persistentMemory() == null
                     ? null
                     : host.persistentMemories().orElseThrow().openSave(vm);
@@ -309,9 +303,7 @@ public final class Snapshotter {
         } catch (IOException e) {
             delete(safe);
             delete(links);
-            CompletionStage<?> thawed = export.layers() == null
-                    ? CompletableFuture.completedStage(null)
-                    : FrozenDisks.thaw(vm.name(), machine, export.layers());
+            CompletionStage<?> thawed = FrozenDisks.thaw(vm.name(), machine, export.layers());
             return thawed.thenApply(done -> {
                 throw new UncheckedIOException(
                         "cannot store the snapshot of VM " + vm.name() + ": " + e.getMessage(), e);

@@ -4,6 +4,7 @@ import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.vm.network.ClusterInterface;
 import dev.stardust.vm.network.PortForward;
+import dev.stardust.vm.upgrade.OldValues;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -154,7 +155,7 @@ public record VmSpec(
                 workload,
                 snapshots,
                 rules,
-                LegacyReplicaGroups.guess(name));
+                OldValues.replicaGroup(name));
     }
 
     /** Creates a spec without a restart policy or placement constraints. */

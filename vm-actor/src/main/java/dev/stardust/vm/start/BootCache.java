@@ -48,7 +48,7 @@ public final class BootCache {
     public Optional<SnapshotEntry> find(String key) {
         try {
             Picture picture = catalog.now();
-            return picture.keepsMemory().isPresent() ? Optional.empty() : picture.find(Kind.BOOTS, key);
+            return picture.find(Kind.BOOTS, key);
         } catch (RuntimeException e) {
             LOG.info("cannot look up cached boots: {}", Causes.text(e));
             return Optional.empty();

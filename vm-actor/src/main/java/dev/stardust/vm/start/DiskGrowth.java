@@ -59,8 +59,11 @@ public final class DiskGrowth {
     }
 
     private boolean extend(DiskLayers layers, int disk, ChunkId root, RemoteMachine machine) throws IOException {
-        OptionalLong sizeBytes = disks.mayExtend(layers) ? disks.extension().stage(layers, root) : OptionalLong.empty();
-        return sizeBytes.isPresent() && LiveExtension.apply(machine, Shape.disk(disk), layers, sizeBytes.getAsLong());
+        OptionalLong sizeBytes = disks.extension().stage(layers, root);
+        if (sizeBytes.isPresent()) {
+            LiveExtension.apply(machine, Shape.disk(disk), layers, sizeBytes.getAsLong());
+        }
+        return sizeBytes.isPresent();
     }
 
     /**

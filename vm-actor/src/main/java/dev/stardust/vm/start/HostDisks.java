@@ -16,10 +16,8 @@ import dev.stardust.chunk.volume.DiskUsage;
 import dev.stardust.chunk.volume.OverlayFiles;
 import dev.stardust.chunk.volume.SharedMaps;
 import dev.stardust.cluster.background.BlockingTasks;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StartSource;
-import dev.stardust.vm.disk.OutboxFile;
 import dev.stardust.vm.image.LayerFiles;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.spec.DiskLimit;
@@ -142,11 +140,6 @@ public final class HostDisks {
         return spec.extras().replicatesDisks() && !disk.readOnly() ? disk.withCopies() : disk;
     }
 
-    /** Returns the file in which a replicated disk hands its writes to the node. */
-    public Path outbox(String vm, int disk) {
-        return OutboxFile.of(directories.of(vm).resolve(serial(disk) + ".delta"));
-    }
-
     /** Describes the disks and volumes of a VM, whose files exist and may be in use. */
     List<DiskFiles> describe(ResolvedSpec spec) throws IOException {
         List<DiskFiles> disks = new ArrayList<>();
@@ -221,12 +214,7 @@ public final class HostDisks {
             return;
         }
         try {
-            DiskLayers layers = layers(folder, disk);
-            if (mayExtend(layers)) {
-                DiskRebase.onto(layers, ChunkId.ofHex(wanted), chunks, maps());
-            } else {
-                DiskRebase.copyOnto(layers, ChunkId.ofHex(wanted), chunks, maps());
-            }
+            DiskRebase.onto(layers(folder, disk), ChunkId.ofHex(wanted), chunks, maps());
         } catch (IOException e) {
             List<String> manifests = new ArrayList<>();
             for (int i = 0; i < spec.disks().size(); i++) {
@@ -343,11 +331,6 @@ public final class HostDisks {
     void grown(DiskLayers disk) throws IOException {
         Path extents = disk.extents(disk.ground());
         arrivals.add(extents, SharedMaps.rootOf(extents));
-    }
-
-    /** An extension leaves an overlay smaller than its disk, which an older host would refuse in a migration. */
-    boolean mayExtend(DiskLayers disk) throws IOException {
-        return OverlayFiles.active(disk).isEmpty() || volumes.allHostsHaveLevel(HostEntry.SIZES_LEVEL);
     }
 
     DiskExtension extension() {

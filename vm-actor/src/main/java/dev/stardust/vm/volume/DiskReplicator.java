@@ -5,7 +5,6 @@ import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.store.ChunkTier;
-import dev.stardust.chunk.store.WriterLease;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.BlockingTasks;
 import dev.stardust.cluster.registry.Change;
@@ -19,43 +18,19 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.mirror.host.HostMirrors;
 import java.io.IOException;
-import java.io.UncheckedIOException;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.function.BiFunction;
 import java.util.function.Function;
 
 /**
- * Starts the replication of the VMs' own disks. While the cluster has hosts without mirrors, it uses the {@link
- * VolumeReplicator}: each start of a VM rewrites its replicas from the local disks, and only a failover reads them.
+ * Starts the replication of the VMs' own disks, and restores the disks that 0.3 has replicated to the chunk store.
  * Thread-safe; methods block unless they return a stage.
- *
- * @param outboxes returns the outbox of a disk, given the VM and the disk's number
- * @param store stores the disks of a stopped VM as chunks, and returns its spec with their manifests
  */
-public record DiskReplicator(
-        VolumeReplicator replicator,
-        HostMirrors mirrors,
-        Catalog catalog,
-        ChunkNode chunks,
-        BiFunction<String, Integer, Path> outboxes,
-        Function<ResolvedSpec, CompletionStage<ResolvedSpec>> store) {
-    /** Resumes replication for a guest that is already running. */
-    public void resume(ResolvedSpec vm, long epoch) {
-        DiskReplicas.disksOf(vm).stream()
-                .filter(disk -> !isMirrored(vm, disk))
-                .forEach(disk -> replicator.resume(
-                        vm.name(), epoch, DiskReplicas.name(vm, disk), outboxes.apply(vm.name(), disk)));
-    }
-
-    private boolean isMirrored(ResolvedSpec vm, int disk) {
-        return mirrors.isMirrored(DiskReplicas.name(vm, disk));
-    }
+public record DiskReplicator(VolumeReplicator replicator, HostMirrors mirrors, Catalog catalog, ChunkNode chunks) {
 
     /**
      * Starts the replication of a starting VM's disks. The caller has acquired those that are mirrors. The disks may hold
@@ -65,19 +40,12 @@ public record DiskReplicator(
         if (!vm.extras().replicatesDisks()) {
             return forgetOthers(vm, epoch);
         }
-        if (mirrors.areEnabled() || DiskReplicas.disksOf(vm).stream().anyMatch(disk -> isMirrored(vm, disk))) {
-            return forgetOthers(vm, epoch)
-                    .thenCompose(done -> inBackground(() -> {
-                        for (int disk : DiskReplicas.disksOf(vm)) {
-                            beginMirror(vm, disk);
-                        }
-                    }));
-        }
-        return catalog.holding(() -> store.apply(vm)
-                        .thenAcceptAsync(
-                                stored -> beginAll(vm, epoch, stored),
-                                Background.shared().executor("replicas")))
-                .thenCompose(begun -> forgetOthers(vm, epoch));
+        return forgetOthers(vm, epoch)
+                .thenCompose(done -> inBackground(() -> {
+                    for (int disk : DiskReplicas.disksOf(vm)) {
+                        beginMirror(vm, disk);
+                    }
+                }));
     }
 
     private static CompletionStage<Void> inBackground(BlockingTasks.Step step) {
@@ -93,41 +61,10 @@ public record DiskReplicator(
         }
     }
 
-    private void beginAll(ResolvedSpec vm, long epoch, ResolvedSpec stored) {
-        try {
-            for (int disk : DiskReplicas.disksOf(vm)) {
-                begin(vm, epoch, disk, stored.disks().get(disk).manifest());
-            }
-        } catch (IOException e) {
-            throw new UncheckedIOException("cannot replicate the disks of VM " + vm.name() + ": " + e.getMessage(), e);
-        }
-    }
-
-    /** Starts to replicate a new disk of a running VM, in the same way as its others: its worker may be an older one. */
-    public void add(ResolvedSpec vm, long epoch, int disk) throws IOException {
-        List<Integer> replicated = DiskReplicas.disksOf(vm);
-        if (!replicated.contains(disk)) {
-            return;
-        }
-        if (replicated.stream().anyMatch(other -> isMirrored(vm, other))) {
+    /** Starts to replicate a new disk of a running VM. */
+    public void add(ResolvedSpec vm, int disk) throws IOException {
+        if (DiskReplicas.disksOf(vm).contains(disk)) {
             beginMirror(vm, disk);
-        } else {
-            begin(vm, epoch, disk, vm.disks().get(disk).manifest());
-        }
-    }
-
-    private void begin(ResolvedSpec vm, long epoch, int disk, String content) throws IOException {
-        String base = atLeastAsLarge(content, vm.disks().get(disk).manifest());
-        replicator.begin(vm.name(), epoch, DiskReplicas.name(vm, disk), outboxes.apply(vm.name(), disk), base);
-    }
-
-    /** Enlarges a replica to the size of that manifest, before its disk grows. */
-    public void grow(ResolvedSpec vm, int disk, String larger) throws IOException {
-        if (DiskReplicas.disksOf(vm).contains(disk) && !isMirrored(vm, disk)) {
-            WriterLease lease = chunks.store().lease();
-            try (lease) {
-                replicator.replaceBase(DiskReplicas.name(vm, disk), base -> atLeastAsLarge(base, larger));
-            }
         }
     }
 
@@ -154,11 +91,6 @@ public record DiskReplicator(
                         "deleting replicas of VM " + vm.name(),
                         picture -> new Change<>(
                                 List.of(picture.unchanged(Kind.PLACEMENTS, vm.name())), stale.apply(picture), null));
-    }
-
-    /** Stops watching the disks of a VM that has left this host. Does not block. */
-    public void release(String vm) {
-        replicator.release(DiskReplicas.prefixOf(vm));
     }
 
     /** Returns a VM that has failed over with its replicated disks; empty if it has none. A mirror keeps its manifest. */

@@ -136,11 +136,6 @@ public final class HostVolumes {
         return volume.replicated() == null ? files : files.withCopies();
     }
 
-    /** Returns false until the host has joined its cluster. */
-    public boolean allHostsHaveLevel(int level) {
-        return mirrors.filter(all -> all.allHostsHaveLevel(level)).isPresent();
-    }
-
     public HostTasks tasks() {
         return tasks;
     }

@@ -14,9 +14,8 @@ public final class LiveExtension {
 
     private LiveExtension() {}
 
-    /** Returns false if the worker is of an older version. Blocks. */
-    public static boolean apply(RemoteMachine machine, String serial, DiskLayers disk, long sizeBytes)
-            throws IOException {
+    /** Blocks. */
+    public static void apply(RemoteMachine machine, String serial, DiskLayers disk, long sizeBytes) throws IOException {
         try {
             machine.requestLong(DiskOps.EXTEND, new DiskOps.Extend(serial, sizeBytes))
                     .toCompletableFuture()
@@ -27,12 +26,9 @@ public final class LiveExtension {
             if (code != WorkerException.Code.TIMEOUT && code != WorkerException.Code.LOST) {
                 DiskExtension.settle(disk, sizeBytes);
             }
-            if (code == WorkerException.Code.UNKNOWN_OP) {
-                return false;
-            }
+
             throw new IOException(Causes.text(e), e);
         }
         DiskExtension.settle(disk, sizeBytes);
-        return true;
     }
 }

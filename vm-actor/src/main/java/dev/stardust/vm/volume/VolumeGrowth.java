@@ -53,9 +53,7 @@ public final class VolumeGrowth {
         if (sizeBytes > sizeBytes(volume.name())) {
             DiskLayers layers = volumes.layers(volume.name());
             extension.stage(layers, sizeBytes);
-            if (!LiveExtension.apply(machine, volume.serial(), layers, sizeBytes)) {
-                throw new IOException("an older Stardust version started the VM. Restart the VM first");
-            }
+            LiveExtension.apply(machine, volume.serial(), layers, sizeBytes);
             volumes.resume(volume.name());
         }
         return sizeBytes(volume.name());

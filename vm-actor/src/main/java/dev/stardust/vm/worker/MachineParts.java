@@ -5,7 +5,6 @@ import dev.stardust.hypervisor.machine.Resources;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.vm.device.DeviceSetup;
 import dev.stardust.vm.disk.DiskOpener;
-import dev.stardust.vm.disk.OutboxFile;
 import dev.stardust.vm.disk.VolumeBlockBackend;
 import dev.stardust.vm.mirror.CopyPaths;
 import dev.stardust.vm.spec.Shape;
@@ -56,9 +55,11 @@ record MachineParts(CreateMachine spec, DiskOpener opener, EventSink events, Res
         if (spec.window() != null && files.serial().equals(Shape.disk(0))) {
             disk.protectStart(spec.window().layersEnd());
         }
-        return opened.add(
-                files.replicated() && !disk.isMirrored()
-                        ? disk.withOutboxFile(OutboxFile.of(Path.of(files.delta())), events::emit)
-                        : disk);
+        opened.add(disk);
+        if (files.replicated() && !files.readOnly() && !disk.isMirrored()) {
+            throw new IOException(
+                    "its replicated disk " + files.serial() + " has no standby copies yet. Restart the VM");
+        }
+        return disk;
     }
 }

@@ -14,12 +14,6 @@ final class Protocol {
     /** Incremented for every incompatible change. */
     static final int VERSION = 3;
 
-    /**
-     * The oldest version that a node can use with workers left running by an earlier Stardust. Those workers get no new
-     * machines, so {@link #CREATE}, {@link #START} and {@link #RESTORE_STATE} exist only in their current form.
-     */
-    static final int OLDEST = 2;
-
     static final String HELLO = "hello";
     static final String CREATE = "create";
     static final String START = "start";
@@ -79,7 +73,7 @@ final class Protocol {
     /**
      * The reply to {@link Hello}.
      *
-     * @param build the worker's {@link ProgramFiles} fingerprint; null in protocol version 2
+     * @param build the worker's {@link ProgramFiles} fingerprint
      */
     record HelloReply(
             int protocol, String workerId, long pid, long startTicks, String build, List<MachineInfo> machines) {}

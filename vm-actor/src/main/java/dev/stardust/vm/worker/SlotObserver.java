@@ -35,7 +35,7 @@ final class SlotObserver implements WorkerHandle.Observer {
     public void connected(WorkerHandle worker, Protocol.HelloReply hello) {
         Set<String> missing = new HashSet<>(slot.machines.keySet());
         for (MachineInfo info : hello.machines()) {
-            // After a restart, the node learns from the first reply which VMs an older worker has.
+            // After a restart, the node learns from the first reply which VMs a worker of the previous process has.
             boolean adopts = slot.found && !slot.ready.isDone() && workers.speaksFor(worker.id(), info.vm());
             if (!adopts && !slot.has(info.vm())) {
                 log.warn("ignoring a VM that worker {} lists but was not given", worker.id());
@@ -59,8 +59,7 @@ final class SlotObserver implements WorkerHandle.Observer {
                     new MachineInfo(
                             vm, info.epoch(), info.tag(), Phase.FAILED, "it is no longer in worker " + worker.id()));
         }
-        slot.ofOtherBuild = slot.found && !workers.build.equals(hello.build());
-        workers.noteBuilds();
+
         slot.retired |= slot.found
                 && (!workers.build.equals(hello.build())
                         || !WorkerProcess.hasCurrentLinkLocal(workers.settings, worker.folder())
@@ -105,7 +104,7 @@ final class SlotObserver implements WorkerHandle.Observer {
         String reason = workers.fence.deathReason(worker.id(), how);
         String logTail = WorkerProcess.logTail(worker.folder());
         workers.slots.remove(worker.id());
-        workers.noteBuilds();
+
         if (!slot.ending) {
             log.warn("{}; the end of its log:\n{}", reason, logTail);
         }

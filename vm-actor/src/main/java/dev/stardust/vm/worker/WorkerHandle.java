@@ -42,7 +42,7 @@ final class WorkerHandle {
     private volatile WorkerClient client;
     private volatile WorkerException refusal;
     private volatile boolean closed;
-    private volatile int protocolVersion = Protocol.VERSION;
+
     private long failedConnects;
     private CompletableFuture<?> keySent;
 
@@ -80,19 +80,7 @@ final class WorkerHandle {
         return current == null
                 ? CompletableFuture.failedFuture(unreachable())
                 : current.request(op, body, timeout)
-                        .exceptionallyCompose(failure ->
-                                CompletableFuture.failedFuture(explainForOlderWorker(WorkerException.of(failure))));
-    }
-
-    /** Replaces an older worker's "unknown operation" error with advice for the user. */
-    private WorkerException explainForOlderWorker(WorkerException failure) {
-        return failure.code() == WorkerException.Code.UNKNOWN_OP && protocolVersion < Protocol.VERSION
-                ? new WorkerException(
-                        failure.code(),
-                        "the VM was started by an older Stardust version that does not support this operation: stop"
-                                + " the VM and start it again",
-                        failure)
-                : failure;
+                        .exceptionallyCompose(failure -> CompletableFuture.failedFuture(WorkerException.of(failure)));
     }
 
     private WorkerException unreachable() {
@@ -124,7 +112,7 @@ final class WorkerHandle {
         }
         Workers.logFailure(made[0].request(
                         Protocol.HELLO,
-                        new Protocol.Hello(protocolVersion, settings.nodeId(), settings.clusterUuid()),
+                        new Protocol.Hello(Protocol.VERSION, settings.nodeId(), settings.clusterUuid()),
                         settings.requestTimeout())
                 .handleAsync(
                         (body, failure) -> {
@@ -164,13 +152,7 @@ final class WorkerHandle {
             observer.connected(this, hello);
         } catch (WorkerException e) {
             candidate.close();
-            int older = protocolVersion - 1;
-            if (e.code() == WorkerException.Code.VERSION && older >= Protocol.OLDEST) {
-                protocolVersion = older;
-                connect();
-                return;
-            }
-            protocolVersion = Protocol.VERSION;
+
             boolean forGood = e.code() == WorkerException.Code.VERSION || e.code() == WorkerException.Code.WRONG_OWNER;
             if (forGood) {
                 refusal = e;

@@ -153,6 +153,16 @@ final class WorkerProcess {
                 .or(() -> ended(folder));
     }
 
+    /** Returns the command line of the process that {@code worker.json} names, if that is still the directory's worker. */
+    static Optional<String> commandLineOf(Path folder) {
+        try {
+            long pid = WorkerFile.read(folder).pid();
+            return isWorkerOf(pid, folder) ? Optional.of(commandLine(pid)) : Optional.empty();
+        } catch (IOException e) {
+            return Optional.empty(); // A worker writes the file before it takes a VM.
+        }
+    }
+
     /** Returns the old data directory if a running worker was started there before the directory was moved. */
     static Optional<String> movedFrom(Path folder) {
         String ending = "/workers/" + latin1(folder.getFileName()) + "\0";

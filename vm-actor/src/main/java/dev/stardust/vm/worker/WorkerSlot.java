@@ -38,9 +38,6 @@ final class WorkerSlot {
     /** Whether it keeps its machines but gets no new ones, for example because another build started it. */
     boolean retired;
 
-    /** Whether another version of Stardust has started the worker. */
-    boolean ofOtherBuild;
-
     /** The kind of VM that a pre-started dedicated worker is waiting for, otherwise null. */
     WorkerUse spareFor;
 

@@ -53,7 +53,6 @@ public final class Workers implements AutoCloseable {
     final WorkerChoice choice;
     final String build;
 
-    private volatile boolean otherBuilds;
     volatile boolean closing;
 
     private Workers(WorkerSettings settings, WorkersListener listener, WorkerLauncher launcher) {
@@ -541,14 +540,5 @@ public final class Workers implements AutoCloseable {
             log.warn("{}", failure.toString());
             return null;
         });
-    }
-
-    /** Returns whether a worker of another version is running. Thread safe. */
-    public boolean hasOtherBuilds() {
-        return otherBuilds;
-    }
-
-    void noteBuilds() {
-        otherBuilds = slots.values().stream().anyMatch(slot -> slot.ofOtherBuild);
     }
 }

@@ -9,7 +9,6 @@ import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.event.EventWatch;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.membership.PekkoConfig;
-import dev.stardust.cluster.protocol.WireVersion;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.load.LoadHistory;
@@ -169,7 +168,7 @@ final class HostSimulator implements AutoCloseable {
     }
 
     HostEntry entry() {
-        return new HostEntry(name, address, MEMORY_MIB, CPUS, null, true, WireVersion.CURRENT, true, HostEntry.LEVEL);
+        return new HostEntry(name, address, MEMORY_MIB, CPUS, null, true, HostEntry.PROTOCOL, true, HostEntry.LEVEL);
     }
 
     /** Reports these VMs as running from now on, and returns their entries for the cluster state. */

@@ -14,15 +14,15 @@ import dev.stardust.hypervisor.machine.MachineState;
 import dev.stardust.hypervisor.ratelimit.RateLimit;
 import dev.stardust.hypervisor.virtio.rng.RngDevice;
 import dev.stardust.hypervisor.virtio.vsock.VsockDevice;
-import dev.stardust.vm.actor.AgentSocket;
-import dev.stardust.vm.actor.LinuxWords;
 import dev.stardust.vm.agent.GuestAgent;
 import dev.stardust.vm.catalog.ImageLinux;
 import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.guest.AgentConnector;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.DiskLimit;
 import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.start.KernelCommandLine;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -110,7 +110,7 @@ final class AgentCase implements LinuxCase {
     /** The kernel command line that a host builds for a VM that boots an image. */
     private static String words() {
         ImageLinux linux = new ImageLinux(null, null, null, "/dev/vda", "ext4", "agent", null);
-        return LinuxWords.of(
+        return KernelCommandLine.of(
                 ResolvedSpec.builder()
                         .name("nova")
                         .memoryMib(LinuxGuest.MEMORY_MIB)
@@ -128,7 +128,7 @@ final class AgentCase implements LinuxCase {
      */
     private static LabGuest build(LabContext lab, String name, BootSpec boot, MemoryDisk disk) throws IOException {
         MachineSpec spec = LinuxGuest.empty(lab, name).withDisks(List.of(new MachineSpec.Disk("disk-0", false)));
-        Path socket = Files.createDirectory(lab.folder().resolve(name)).resolve(AgentSocket.VSOCK);
+        Path socket = Files.createDirectory(lab.folder().resolve(name)).resolve(AgentConnector.VSOCK);
         return lab.build(
                 boot == null ? spec : spec.withBoot(boot),
                 List.of(
@@ -143,7 +143,7 @@ final class AgentCase implements LinuxCase {
         String name = guest.machine().name();
         guest.awaitThat("the agent of machine " + name, () -> {
             try {
-                agent[0] = LabGuest.await(AgentSocket.connect(lab.folder().resolve(name), name, threads));
+                agent[0] = LabGuest.await(AgentConnector.connect(lab.folder().resolve(name), name, threads));
                 return true;
             } catch (IllegalStateException notYet) {
                 return false;

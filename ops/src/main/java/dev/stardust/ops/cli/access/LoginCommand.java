@@ -101,8 +101,7 @@ public final class LoginCommand implements Callable<Integer> {
     /** The node's advice for a wrong root token is about token files, which this command does not read. */
     private static Tokens.Token verify(String address, Path directory, String token) {
         try {
-            return TokenCommand.requireSupport(
-                    NodeOptions.ofContext(address, directory).client(), "'login'");
+            return NodeOptions.ofContext(address, directory).client().ask(Tokens.SELF, null);
         } catch (CliException e) {
             if (!e.is(ErrorDetail.Kind.TOKEN_REJECTED)
                     || NamedToken.parse(token).isPresent()) {

@@ -14,7 +14,6 @@ public abstract class RotateCommand extends ResultCommand<Clusters.Rotated> {
 
     @Override
     protected Clusters.Rotated fetch(ApiClient client) {
-        TokenCommand.requireSupport(client, "rotations");
         return client.ask(Clusters.ROTATE, rotation());
     }
 

@@ -4,7 +4,6 @@ import dev.stardust.cluster.security.Grants;
 import dev.stardust.cluster.security.NamedToken;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.support.EachNameCommand;
 import dev.stardust.ops.cli.support.ResultCommand;
@@ -29,18 +28,6 @@ import picocli.CommandLine.Parameters;
             RotateCommand.RootToken.class
         })
 public final class TokenCommand {
-
-    public static Tokens.Token requireSupport(ApiClient client, String what) {
-        try {
-            return client.ask(Tokens.SELF, null);
-        } catch (CliException e) {
-            throw e.exitCode() != CliException.NOT_FOUND
-                    ? e
-                    : new CliException(
-                            CliException.REFUSED,
-                            "the node at " + client.address() + " is too old for " + what + ": upgrade the node");
-        }
-    }
 
     /** Returns a name that the command has chosen, with the prefix of a limited token. */
     public static String withPrefix(ApiClient client, String name) {
@@ -125,7 +112,6 @@ public final class TokenCommand {
 
         @Override
         protected Tokens.Created fetch(ApiClient client) {
-            requireSupport(client, "named tokens");
             address = client.address();
             return client.ask(
                     Tokens.CREATE,
@@ -218,7 +204,7 @@ public final class TokenCommand {
         @Override
         protected Tokens.Token fetch(ApiClient client) {
             address = client.address();
-            return requireSupport(client, "roles");
+            return client.ask(Tokens.SELF, null);
         }
 
         @Override

@@ -15,7 +15,6 @@ import dev.stardust.ops.cli.support.ResultCommand;
 import dev.stardust.ops.cli.support.TextTable;
 import dev.stardust.ops.resource.Buckets;
 import dev.stardust.ops.resource.Clusters;
-import dev.stardust.ops.resource.Usage;
 import java.io.PrintStream;
 import java.io.PrintWriter;
 import java.util.ArrayList;
@@ -49,9 +48,7 @@ public final class BucketCommands {
     }
 
     static void backUp(ApiClient client, String url, boolean partial, boolean verify, List<String> excludedBinds) {
-        if (verify) {
-            requireCurrentNode(client);
-        }
+
         Buckets.BackupResult done = Interruption.noting(
                 "the backup continues in the background: see 'stardust job ls'",
                 () -> Jobs.run(
@@ -67,11 +64,6 @@ public final class BucketCommands {
                         + Units.bytes(done.uploadedBytes()) + " uploaded" + (verify ? ", verified" : ""));
     }
 
-    /** An older node would ignore a request to verify. It also lacks the schedule, so asking for that fails. */
-    private static void requireCurrentNode(ApiClient client) {
-        client.ask(Buckets.SCHEDULE, null);
-    }
-
     /** Prints the content of a backup. A dry run also checks its data, and fails if the restore would. */
     static Buckets.RestoreResult previewRestore(
             ApiClient client,
@@ -80,10 +72,7 @@ public final class BucketCommands {
             boolean allowUnencrypted,
             boolean dryRun,
             Buckets.RestoreSelection only) {
-        if (only != null) {
-            client.ask(
-                    Usage.FILE_SYSTEMS, null); // An older node lacks this request, and would restore the whole backup.
-        }
+
         Buckets.RestoreResult plan = Jobs.result(
                 client,
                 Buckets.RESTORE,

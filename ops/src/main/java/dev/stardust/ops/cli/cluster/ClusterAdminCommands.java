@@ -7,7 +7,6 @@ import dev.stardust.ops.cli.CliContext;
 import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.cli.Units;
-import dev.stardust.ops.cli.access.TokenCommand;
 import dev.stardust.ops.cli.support.Confirmation;
 import dev.stardust.ops.cli.support.JobMessagePrinter;
 import dev.stardust.ops.cli.support.NodeOptions;
@@ -72,9 +71,6 @@ final class ClusterAdminCommands {
 
         @Override
         protected Clusters.Token fetch(ApiClient client) {
-            if (uses != null) {
-                TokenCommand.requireSupport(client, "--uses"); // An older node would create a token without a limit.
-            }
             return client.ask(Clusters.TOKEN, new Clusters.Lifetime(Units.seconds("--ttl", ttl), uses));
         }
 
@@ -108,7 +104,6 @@ final class ClusterAdminCommands {
             if (!hostKeys) {
                 return switchToTls(client);
             }
-            TokenCommand.requireSupport(client, "host keys");
             Nodes.Cluster cluster = client.ask(Nodes.CLUSTER, null);
             if (!Boolean.TRUE.equals(cluster.tls()) || cluster.switching() != null) {
                 switchToTls(client);

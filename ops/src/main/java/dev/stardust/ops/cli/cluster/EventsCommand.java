@@ -81,8 +81,7 @@ public final class EventsCommand implements Callable<Integer> {
         }
         page.silent().forEach(host -> CliContext.current()
                 .err()
-                .println("the events of " + host
-                        + " are missing: the host is unreachable or runs an older version of Stardust"));
+                .println("the events of " + host + " are missing: the host is unreachable"));
         if (all.isEmpty() && !name.isEmpty() && page.silent().isEmpty()) {
             spec.commandLine()
                     .getErr()

@@ -74,16 +74,7 @@ public final class JobCommand {
         }
 
         private JobSummary[] fetch(ApiClient client) {
-            try {
-                return client.askWith("running=" + running, Api.JOBS, null);
-            } catch (CliException e) {
-                if (e.exitCode() != CliException.NOT_FOUND) {
-                    throw e;
-                }
-                throw new CliException(
-                        CliException.REFUSED,
-                        "the node at " + client.address() + " is too old to list its jobs: upgrade it");
-            }
+            return client.askWith("running=" + running, Api.JOBS, null);
         }
     }
 

@@ -79,16 +79,7 @@ public final class UiCommand implements Callable<Integer> {
     }
 
     private static String ticket(ApiClient client) {
-        try {
-            return client.ask(Dashboard.TICKET, null).token();
-        } catch (CliException e) {
-            throw e.exitCode() == CliException.NOT_FOUND
-                    ? new CliException(
-                            CliException.REFUSED,
-                            "the node at " + client.address()
-                                    + " runs an older version without a dashboard: upgrade it, or choose another with --node")
-                    : e;
-        }
+        return client.ask(Dashboard.TICKET, null).token();
     }
 
     /** The ticket is in the fragment, which a browser sends to no server or proxy. */

@@ -8,7 +8,6 @@ import dev.stardust.ops.cli.access.TokenCommand;
 import dev.stardust.ops.cli.image.ImageLoadCommand;
 import dev.stardust.ops.cli.image.ImagePull;
 import dev.stardust.ops.cli.support.DeployedCopies;
-import dev.stardust.ops.cli.support.NodeSupport;
 import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.cli.vm.HostDirectoryPlacement;
 import dev.stardust.ops.compose.Preparation;
@@ -57,7 +56,11 @@ final class ComposeSetup implements Preparation.Cluster, Preparation.Workstation
     /** Returns whether the cluster has all images, which only a check may lack. */
     boolean run(Preparation.Mode mode) {
         // A node of 0.4 would discard the root of an existing service without a snapshot.
-        NodeSupport.requireField(client, "savesDisk", "Compose files");
+        if (client.get("/openapi.json").findValue("savesDisk") == null) {
+            throw new CliException(
+                    CliException.REFUSED,
+                    "the node at " + client.address() + " is too old for Compose files: upgrade the node");
+        }
         try {
             Preparation.Result result = new Preparation(compose, mode, this, this).run();
             result.notes().forEach(err::println);

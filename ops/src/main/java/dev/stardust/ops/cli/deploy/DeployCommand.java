@@ -7,7 +7,6 @@ import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.cli.support.Interruption;
 import dev.stardust.ops.cli.support.JobMessagePrinter;
 import dev.stardust.ops.cli.support.NodeOptions;
-import dev.stardust.ops.cli.support.NodeSupport;
 import dev.stardust.ops.cli.support.OutputOptions;
 import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.cli.support.TextTable;
@@ -150,9 +149,6 @@ public final class DeployCommand implements Callable<Integer> {
             throw new CliException(CliException.USAGE, "--build applies only to a Compose file, and not to --dry-run");
         }
         ApiClient client = node.client();
-        if (waits || !only.isEmpty()) {
-            NodeSupport.require(client, Deployments.DEPLOY, "only", "--wait and --only");
-        }
         if (planned != null) {
             return follow(client, client.tree(Deployments.APPLY, null, waits ? "healthy=true" : "", planned));
         }
@@ -167,7 +163,6 @@ public final class DeployCommand implements Callable<Integer> {
                                                                 : source.compose()
                                                                         .entryOf(name))))
                         .collect(Collectors.joining("&")),
-                client,
                 source);
         if (source.compose() != null) {
             new ComposeSetup(client, source.compose())

@@ -369,13 +369,12 @@ public final class DeploymentCommand {
         protected Named fetch(ApiClient client) {
             var source = DeploymentSnapshotCommands.Source.of(name);
             if (source.number() != null) {
-                return DeploymentSnapshotCommands.supporting(client)
-                        .askWith(
-                                "force=" + force,
-                                DeploymentSnapshots.REMOVE,
-                                null,
-                                source.deployment(),
-                                source.number().toString());
+                return client.askWith(
+                        "force=" + force,
+                        DeploymentSnapshots.REMOVE,
+                        null,
+                        source.deployment(),
+                        source.number().toString());
             }
             return Jobs.result(client, Deployments.REMOVE, null, "force=" + force, name);
         }

@@ -6,7 +6,6 @@ import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.support.Interruption;
-import dev.stardust.ops.cli.support.NodeSupport;
 import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.cli.support.ResultCommand;
 import dev.stardust.ops.cli.support.TextTable;
@@ -51,16 +50,11 @@ final class DeploymentSnapshotCommands {
         }
     }
 
-    static ApiClient supporting(ApiClient client) {
-        NodeSupport.require(client, DeploymentSnapshots.REMOVE, "force", "snapshots and clones of deployments");
-        return client;
-    }
-
     /** @param skipped starts the message after an interrupt, with the work that the command then omits */
     static Snapshot take(ApiClient client, String deployment, DeploymentSnapshots.Take request, String skipped) {
         Snapshot snapshot = Interruption.noting(
                 skipped + "the snapshot continues in the background: see 'stardust deployment snapshots'",
-                () -> Jobs.result(supporting(client), DeploymentSnapshots.TAKE, request, "", deployment));
+                () -> Jobs.result(client, DeploymentSnapshots.TAKE, request, "", deployment));
         snapshot.notes().forEach(note -> CliContext.current().err().println(Printable.of(note)));
         return snapshot;
     }
@@ -105,7 +99,7 @@ final class DeploymentSnapshotCommands {
 
         @Override
         protected Snapshot[] fetch(ApiClient client) {
-            Snapshot[] found = Stream.of(supporting(client).ask(DeploymentSnapshots.LIST, null))
+            Snapshot[] found = Stream.of(client.ask(DeploymentSnapshots.LIST, null))
                     .filter(snapshot -> name == null || name.equals(snapshot.deployment()))
                     .toArray(Snapshot[]::new);
             if (found.length == 0 && name != null) {
@@ -161,7 +155,7 @@ final class DeploymentSnapshotCommands {
                 throw new CliException(
                         CliException.USAGE, "--every must not be zero: use 'never' to stop the schedule");
             }
-            return supporting(client).ask(DeploymentSnapshots.SCHEDULE, new Schedule(everyS, keep, !noMemory), name);
+            return client.ask(DeploymentSnapshots.SCHEDULE, new Schedule(everyS, keep, !noMemory), name);
         }
 
         @Override
@@ -200,7 +194,7 @@ final class DeploymentSnapshotCommands {
                                 + Printable.of(snapshot) + " NAME'");
             }
             return follow(
-                    supporting(client),
+                    client,
                     DeploymentSnapshots.RESTORE,
                     new DeploymentSnapshots.Restore(source.number(), forget),
                     "the restore");
@@ -266,7 +260,7 @@ final class DeploymentSnapshotCommands {
                     ports);
             return DeploymentCommand.follow(
                     client,
-                    supporting(client).tree(DeploymentSnapshots.CLONE, request, "", from.deployment()),
+                    client.tree(DeploymentSnapshots.CLONE, request, "", from.deployment()),
                     "cloning",
                     new PrintWriter(CliContext.current().err(), true, StandardCharsets.UTF_8));
         }

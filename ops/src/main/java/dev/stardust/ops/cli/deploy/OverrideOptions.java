@@ -1,7 +1,6 @@
 package dev.stardust.ops.cli.deploy;
 
 import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.network.NetworkCommand;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -31,11 +30,8 @@ final class OverrideOptions {
         return name != null || !ports.isEmpty();
     }
 
-    /** Appends these options to a query. An older node is refused, because it would change the original deployment. A translation has the name already. */
-    String addedTo(String query, ApiClient client, DeployFiles.Source source) {
-        if (isGiven()) {
-            NetworkCommand.requireSupport(client, "--name and --port");
-        }
+    /** Appends these options to a query. A translation has the name already. */
+    String addedTo(String query, DeployFiles.Source source) {
         return Stream.of(
                         Stream.of(query).filter(given -> !given.isEmpty()),
                         Stream.ofNullable(source.compose() == null ? name : null)

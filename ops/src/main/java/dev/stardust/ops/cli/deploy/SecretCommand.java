@@ -40,18 +40,6 @@ import picocli.CommandLine.Parameters;
         subcommands = {SecretCommand.Store.class, SecretCommand.Ls.class, SecretCommand.Remove.class})
 public final class SecretCommand {
 
-    static void requireSupport(ApiClient client, String what) {
-        try {
-            client.ask(Secrets.LIST, null);
-        } catch (CliException e) {
-            throw e.exitCode() != CliException.NOT_FOUND
-                    ? e
-                    : new CliException(
-                            CliException.REFUSED,
-                            "the node at " + client.address() + " is too old for " + what + ": upgrade the node");
-        }
-    }
-
     /** Sets a secret, and prints the progress of the restarts. */
     static Stored set(ApiClient client, String name, byte[] value, boolean directory) {
         PrintWriter err = new PrintWriter(CliContext.current().err(), true, Charset.defaultCharset());
@@ -94,7 +82,6 @@ public final class SecretCommand {
 
         @Override
         protected Stored fetch(ApiClient client) {
-            requireSupport(client, "secrets");
             boolean directory = file != null && Files.isDirectory(file);
             Stored stored = set(client, name, read(directory), directory);
             stored.notes().forEach(note -> CliContext.current().err().println(Printable.of(note)));

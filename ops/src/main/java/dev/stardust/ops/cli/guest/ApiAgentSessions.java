@@ -2,12 +2,12 @@ package dev.stardust.ops.cli.guest;
 
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliException;
-import dev.stardust.ops.cli.LegacyTexts;
 import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.cli.terminal.GuestSessions;
 import dev.stardust.ops.cli.terminal.SessionClient;
 import dev.stardust.ops.resource.Guests.Input;
 import dev.stardust.ops.ssh.AgentSessions;
+import dev.stardust.ops.upgrade.OldAgents;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.util.ArrayList;
@@ -34,7 +34,7 @@ record ApiAgentSessions(ApiClient client, String vm) implements AgentSessions {
 
     @Override
     public String explain(String stderr) {
-        return LegacyTexts.agentLacksOption(stderr)
+        return OldAgents.lackedOption(stderr)
                 ? "the guest agent of VM " + vm + " is too old for SSH and port forwarding. Run 'stardust restart " + vm
                         + "' to update it, or use 'stardust exec' and 'stardust cp'"
                 : "in VM " + vm + ": " + Printable.of(stderr);

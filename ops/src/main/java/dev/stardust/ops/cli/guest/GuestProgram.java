@@ -1,10 +1,10 @@
 package dev.stardust.ops.cli.guest;
 
 import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.LegacyTexts;
 import dev.stardust.ops.cli.terminal.SessionClient;
 import dev.stardust.ops.copy.AgentCommand;
 import dev.stardust.ops.copy.Pieces;
+import dev.stardust.ops.upgrade.OldAgents;
 import java.io.BufferedInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -94,7 +94,7 @@ final class GuestProgram implements AgentCommand.Program {
             throw new IOException("interrupted", e);
         }
         String said = errors.toString(StandardCharsets.UTF_8).strip();
-        if (LegacyTexts.agentLacksOption(said)) {
+        if (OldAgents.lackedOption(said)) {
             throw new TooOldException();
         }
         if (how.code() == 0 && how.error().isEmpty()) {

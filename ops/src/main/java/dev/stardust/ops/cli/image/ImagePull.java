@@ -51,15 +51,7 @@ public final class ImagePull {
      * @throws CliException if the image is missing and no registry is specified
      */
     public static String ensure(ApiClient client, String word, PrintWriter err) {
-        Sought sought;
-        try {
-            sought = seek(client, word, false);
-        } catch (CliException e) {
-            if (e.exitCode() == CliException.NOT_FOUND) {
-                return word; // The node is too old to pull images.
-            }
-            throw e;
-        }
+        Sought sought = seek(client, word, false);
         if (sought.image() != null) {
             return sought.image();
         }

@@ -1,7 +1,6 @@
 package dev.stardust.ops.cli.network;
 
 import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.support.ResultCommand;
 import dev.stardust.ops.cli.support.TextTable;
@@ -26,27 +25,6 @@ import picocli.CommandLine.Parameters;
         footer = "stardust network ls",
         subcommands = {NetworkCommand.Ls.class, NetworkCommand.Inspect.class, NetworkCommand.Remove.class})
 public final class NetworkCommand {
-
-    /** Refuses options that came with cluster networks if the node is older, because it would ignore them. */
-    public static void requireSupport(ApiClient client, String options) {
-        if (!isSupported(client)) {
-            throw new CliException(
-                    CliException.REFUSED,
-                    "the node at " + client.address() + " is too old for " + options + ": upgrade the node");
-        }
-    }
-
-    static boolean isSupported(ApiClient client) {
-        try {
-            client.ask(Networks.LIST, null);
-            return true;
-        } catch (CliException e) {
-            if (e.exitCode() != CliException.NOT_FOUND) {
-                throw e;
-            }
-            return false;
-        }
-    }
 
     private static String ports(Stream<Port> ports) {
         return ports.map(port -> (port.address().equals("0.0.0.0") ? "" : port.address() + ":")

@@ -1,6 +1,5 @@
 package dev.stardust.ops.cli.network;
 
-import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliException;
 import dev.stardust.vm.network.PublishedPort;
 import java.util.ArrayList;
@@ -90,9 +89,9 @@ public final class NetworkOptions {
         return networks.contains("none");
     }
 
-    /** Makes the node refuse {@code --net none} for a copy that has an interface. An older node cannot check that. */
-    public void addDisconnected(ApiClient client, Map<String, Object> vm) {
-        if (disconnected() && NetworkCommand.isSupported(client)) {
+    /** Makes the node refuse {@code --net none} for a copy that has an interface. */
+    public void addDisconnected(Map<String, Object> vm) {
+        if (disconnected()) {
             vm.put("disconnected", true);
         }
     }

@@ -23,14 +23,10 @@ final class RemoteHostChecks {
         try {
             report = request.get();
         } catch (CliException e) {
-            return List.of(
-                    e.exitCode() == CliException.NOT_FOUND
-                            ? Finding.warning(
-                                    "versions", "the node runs an older version, which cannot check its host", UPGRADE)
-                            : Finding.error(
-                                    "ports",
-                                    "cannot check the host from this machine: " + e.getMessage(),
-                                    "stardust doctor  # on that host"));
+            return List.of(Finding.error(
+                    "ports",
+                    "cannot check the host from this machine: " + e.getMessage(),
+                    "stardust doctor  # on that host"));
         }
         // The node read its clock at some time between the request and the response.
         long aheadMs = report.timeMs() - System.currentTimeMillis();

@@ -360,7 +360,7 @@ public final class RunCommand implements Callable<Integer> {
         Map<String, Object> vm = common(false);
         put(vm, "base", base);
         if (base != null) {
-            network.addDisconnected(client, vm);
+            network.addDisconnected(vm);
         }
         put(vm, "kernel", absolute(kernel));
         put(vm, "initrd", absolute(initrd));
@@ -431,7 +431,7 @@ public final class RunCommand implements Callable<Integer> {
         boolean temporary = alone || !node.isKnown();
         Consumer<ApiClient> start = client -> {
             HostDirectoryPlacement.choose(client, vm);
-            network.addDisconnected(client, vm);
+            network.addDisconnected(vm);
             Plan started = bundle.run(client, word, vm, ofImage.secrets());
             print(started);
             bundle.reportedDeclared()

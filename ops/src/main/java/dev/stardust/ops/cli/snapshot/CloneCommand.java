@@ -3,7 +3,6 @@ package dev.stardust.ops.cli.snapshot;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.cli.network.NetworkCommand;
 import dev.stardust.ops.cli.network.NetworkOptions;
 import dev.stardust.ops.cli.support.Interruption;
 import dev.stardust.ops.cli.support.ResultCommand;
@@ -68,9 +67,6 @@ public final class CloneCommand extends ResultCommand<Plan> {
             throw new CliException(CliException.USAGE, "a clone has the interfaces of its original: omit --net none");
         }
         Map<String, Object> fields = network.fields(false);
-        if (!fields.isEmpty()) {
-            NetworkCommand.requireSupport(client, "the network options of 'clone'");
-        }
         List<String> names = name != null && count == 1 ? List.of(name) : numbered(client);
         Snapshots.Clone request =
                 new Snapshots.Clone(of, names, host, fields.isEmpty() ? null : ApiClient.JSON.valueToTree(fields));

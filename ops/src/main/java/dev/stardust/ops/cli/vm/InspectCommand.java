@@ -45,7 +45,7 @@ public final class InspectCommand extends ResultCommand<JsonNode> {
         try {
             answer.set("storage", storage.join());
         } catch (CompletionException e) {
-            // The VM's host is down or runs an older version.
+            // The VM's host is down.
             answer.put("storageError", Causes.text(e));
         }
         return answer;

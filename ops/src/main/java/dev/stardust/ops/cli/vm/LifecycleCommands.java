@@ -4,7 +4,6 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliException;
-import dev.stardust.ops.cli.LegacyTexts;
 import dev.stardust.ops.cli.support.NameLoop;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.cli.support.StoppedStates;
@@ -206,7 +205,7 @@ public final class LifecycleCommands {
             JsonNode there = client.tree(Vms.GET, null, "", vm);
             boolean revived = signal.matches(AT_ONCE)
                     && there.has("restart")
-                    && there.path("restartPending").asBoolean(LegacyTexts.restartPending(there));
+                    && there.path("restartPending").asBoolean();
             if (StoppedStates.has(there.path("state").asText()) && !revived) {
                 throw new CliException(CliException.CONFLICT, "VM " + vm + " is not running");
             }

@@ -3,10 +3,8 @@ package dev.stardust.ops.cli.vm;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.support.NodeOptions;
-import dev.stardust.ops.cli.support.NodeSupport;
 import dev.stardust.ops.cli.support.PointInTime;
 import dev.stardust.ops.cli.support.StoppedStates;
-import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Vms;
 import java.io.PrintWriter;
 import java.time.Clock;
@@ -82,9 +80,6 @@ public final class LogsCommand implements Callable<Integer> {
             throw new CliException(CliException.USAGE, "logs needs either a VM or --deployment NAME");
         }
         ApiClient client = node.client();
-        if (timed) {
-            NodeSupport.require(client, Guests.LOG, "timestamps", "--timestamps");
-        }
         PrintWriter out = spec.commandLine().getOut();
         Long sinceMs =
                 since == null ? null : PointInTime.epochMs("--since", since, Clock.system(ZoneId.systemDefault()));

@@ -109,7 +109,7 @@ public final class StatsCommand implements Callable<Integer> {
         return rows;
     }
 
-    /** Returns nothing if the node is too old to measure memory. */
+    /** Returns nothing if the memory cannot be measured. */
     private static Map<String, Stats.VmMemoryUse> measured(ApiClient client) {
         try {
             return Arrays.stream(client.ask(Stats.MEMORY, null))

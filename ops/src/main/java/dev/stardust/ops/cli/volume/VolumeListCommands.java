@@ -56,7 +56,7 @@ final class VolumeListCommands {
                     usage.put(each.name(), each);
                 }
             }
-        } catch (CliException ofOlderNode) {
+        } catch (CliException unavailable) {
             return volumes;
         }
         for (JsonNode volume : volumes) {
@@ -144,15 +144,7 @@ final class VolumeListCommands {
             }
             Volumes.Create volume =
                     new Volumes.Create(name, sizeBytes == null ? null : inMib(sizeBytes), host, durability);
-            JsonNode created = client.tree(Volumes.CREATE, volume, "");
-            if (durability != null && !created.has("durability")) {
-                client.ask(Volumes.REMOVE, null, name);
-                throw new CliException(
-                        CliException.REFUSED,
-                        "cannot create volume " + name + ": the node at " + client.address()
-                                + " is too old for --durability. Upgrade the node, or omit the option");
-            }
-            return created;
+            return client.tree(Volumes.CREATE, volume, "");
         }
 
         @Override

@@ -2,7 +2,6 @@ package dev.stardust.vm.actor.encryption;
 
 import dev.stardust.chunk.crypto.Keyring;
 import dev.stardust.chunk.store.ChunkStore;
-import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.chunk.volume.DeltaEncryption;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.BlockingTasks;
@@ -10,8 +9,6 @@ import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.vm.disk.DiskOps;
-import dev.stardust.vm.disk.Outbox;
-import dev.stardust.vm.disk.OutboxFile;
 import dev.stardust.vm.layout.DataLayout;
 import dev.stardust.vm.worker.RemoteMachine;
 import dev.stardust.vm.worker.Workers;
@@ -29,7 +26,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Converts the existing data of an encrypted host in the background: gives the key to the chunk store, and encrypts
- * disk layers and outboxes. The files themselves show what remains, so a restarted node simply continues.
+ * disk layers. The files themselves show what remains, so a restarted node simply continues.
  */
 public final class HostEncryption implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(HostEncryption.class);
@@ -64,7 +61,7 @@ public final class HostEncryption implements AutoCloseable {
         return Optional.ofNullable(problem);
     }
 
-    /** Returns the size of the layers, outboxes and VM records that are still plain. Blocks. */
+    /** Returns the size of the layers and VM records that are still plain. Blocks. */
     public long plainBytes() throws IOException {
         long bytes = 0;
         for (Path file : plainFiles()) {
@@ -88,13 +85,9 @@ public final class HostEncryption implements AutoCloseable {
         return LAYER.matcher(file.getFileName().toString()).matches();
     }
 
-    private static boolean isOutbox(Path file) {
-        return file.getFileName().toString().startsWith(Outbox.FILE);
-    }
-
     private static boolean isPlain(Path file) {
         try {
-            return isLayer(file) ? DeltaEncryption.isPlain(file) : isOutbox(file) && OutboxFile.isPlain(file);
+            return isLayer(file) && DeltaEncryption.isPlain(file);
         } catch (IOException e) {
             return Files.exists(file); // The attempt to encrypt it reports the damage.
         }
@@ -154,13 +147,7 @@ public final class HostEncryption implements AutoCloseable {
         }
         if (isLayer(file)) {
             DeltaEncryption.encryptUnused(file, () -> closed);
-        } else if (isOutbox(file)) {
-            // No flush has confirmed these writes, and the VM's next start replicates the whole volume.
-            try (NativeFile volume = NativeFile.openRead(OutboxFile.deltaOf(file))) {
-                if (volume.tryLockShared() && isPlain(file)) {
-                    Files.deleteIfExists(file);
-                }
-            }
+
         } else {
             throw new IOException("cannot encrypt " + file + ": check the node's log, and restart the node");
         }

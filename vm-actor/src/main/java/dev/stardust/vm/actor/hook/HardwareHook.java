@@ -17,9 +17,7 @@ record HardwareHook(HostServices host) implements VmHook {
     public VmRecord configure(VmRecord vm, ResolvedSpec replaced, boolean fresh) {
         ResolvedSpec spec = host.requests()
                 .windows()
-                .assign(
-                        BootHardware.assign(vm.spec(), host.care().allowsHotplug()),
-                        host.boots().sharesKernel(vm.spec()));
+                .assign(BootHardware.assign(vm.spec()), host.boots().sharesKernel(vm.spec()));
         return vm.withSpec(host.care().overcommits() ? BootHardware.elastic(spec) : spec);
     }
 

@@ -46,27 +46,30 @@ record VolumeHook(HostServices host) implements VmHook {
         return vm.spec().extras().volumes();
     }
 
-    private void resumeReplication(VmRecord vm) {
-        host.replicas().ifPresent(replicas -> replicas.resume(vm.spec(), vm.epoch()));
-    }
-
     @Override
     public CompletionStage<RemoteMachine> start(Start start, Function<Start, CompletionStage<RemoteMachine>> next) {
         VmRecord vm = start.vm();
-        if (start.source() instanceof StartSource.Wake) {
-            resumeReplication(vm);
-        }
-        return (start.source().continuesGuest() ? CompletableFuture.<Void>completedStage(null) : prepareBoot(vm))
+        return prepare(vm, start.source())
                 .thenCompose(synced -> host.blocking().get(() -> host.disks().hold(mounts(vm))))
                 .thenCompose(hold -> CompletableFuture.completedStage(start)
                         .thenCompose(next)
                         .whenComplete((machine, failure) -> hold.close()));
     }
 
-    private CompletionStage<Void> prepareBoot(VmRecord vm) {
-        return host.care().checkVolumes(vm).thenCompose(mountable -> host.replicas()
-                .map(replicas -> replicas.prepare(vm.spec(), vm.epoch()))
-                .orElse(CompletableFuture.completedStage(null)));
+    private CompletionStage<Void> prepare(VmRecord vm, StartSource source) {
+        if (source instanceof StartSource.IncomingMigration) {
+            return CompletableFuture.completedStage(null);
+        }
+        // A VM that 0.3 has put to sleep gets its mirrors when it wakes.
+        return source instanceof StartSource.Wake
+                ? replicate(vm)
+                : host.care().checkVolumes(vm).thenCompose(mountable -> replicate(vm));
+    }
+
+    private CompletionStage<Void> replicate(VmRecord vm) {
+        return host.replicas()
+                .map(replicas -> replicas.prepare(vm.spec()))
+                .orElse(CompletableFuture.completedStage(null));
     }
 
     @Override
@@ -121,7 +124,6 @@ record VolumeHook(HostServices host) implements VmHook {
                 }
                 volumes().recreate(volume.name(), ChunkId.ofHex(origin.manifest()), origin.sizeBytes());
             }
-            resumeReplication(move.vm());
         }));
     }
 
@@ -134,11 +136,8 @@ record VolumeHook(HostServices host) implements VmHook {
 
     @Override
     public CompletionStage<?> moved(Move move, boolean stays) {
-        if (mounts(move.vm()).isEmpty()) {
+        if (stays || mounts(move.vm()).isEmpty()) {
             return CompletableFuture.completedStage(null);
-        }
-        if (stays) {
-            return host.blocking().run(() -> resumeReplication(move.vm()));
         }
         return move.catalog().current().thenCompose(picture -> host.blocking().run(() -> {
             for (VolumeMount volume : mounts(move.vm())) {
@@ -158,14 +157,6 @@ record VolumeHook(HostServices host) implements VmHook {
     @Override
     public void removeLeftovers(List<VmRecord> running) throws IOException {
         volumes().removeLeftovers();
-    }
-
-    @Override
-    public VmRecord recover(VmRecord vm, boolean running) {
-        if (running) {
-            resumeReplication(vm);
-        }
-        return vm;
     }
 
     @Override

@@ -144,14 +144,10 @@ final class GuestTracker {
         String vm = request.vm();
         if (kept == null || !kept.view().in(VmState.OUTGOING)) {
             request.done().run(); // The migration has been aborted.
-        } else if (request.supported() && !paused.contains(vm)) {
+        } else if (!paused.contains(vm)) {
             guests.migrations().park(vm).thenRun(request.done());
         } else {
-            String why = request.supported()
-                    ? "the VM was paused. Unpause it, and run the command again"
-                    : "the cluster has nodes of an older version. Run the command again. To keep commands running"
-                            + " in the future, upgrade all nodes";
-            guests.migrations().explainLoss(vm, why);
+            guests.migrations().explainLoss(vm, "the VM was paused. Unpause it, and run the command again");
             request.done().run();
         }
     }

@@ -48,7 +48,6 @@ final class RestartPolicy {
     /** Returns the note on the next restart for the VM's status; may be empty. */
     static String describe(Rules rules, VmRecord vm, String boot) {
         OptionalLong delay = delayMs(rules, vm, boot);
-        // 'stardust kill' of older versions detects a pending restart by the words " follows after ".
         if (delay.isPresent() && vm.wasStoppedFor(StopCause.Kind.DRAIN)) {
             return "a restart follows after 'stardust node ready'";
         }

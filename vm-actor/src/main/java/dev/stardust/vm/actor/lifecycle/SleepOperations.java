@@ -7,7 +7,6 @@ import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.SleepRequest.Reason;
 import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmState;
-import dev.stardust.vm.worker.WorkerException;
 import java.io.IOException;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BooleanSupplier;
@@ -129,13 +128,11 @@ public record SleepOperations(VmContext vm) {
 
     private VmReply failed(String action, Throwable failure) {
         Throwable cause = Causes.of(failure);
-        String why = cause instanceof WorkerException e && e.code() == WorkerException.Code.UNKNOWN_OP
-                ? "an older Stardust version started it. Run 'stardust restart " + vm.name + "' first"
-                : Causes.text(failure);
+
         return VmReply.failed(
                 vm.name,
                 cause instanceof ClusterException e ? e.code() : ErrorCode.REFUSED,
-                "cannot " + action.formatted(vm.name) + ": " + why);
+                "cannot " + action.formatted(vm.name) + ": " + Causes.text(failure));
     }
 
     /** Sends {@code admitted} to the host's actor once the queue allows the operation and the guest meets the need. */

@@ -1,8 +1,6 @@
 package dev.stardust.vm.actor.lifecycle;
 
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.actor.BaseSaver.Moment;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.agent.GuestAgent;
@@ -11,7 +9,6 @@ import dev.stardust.vm.disk.BaseExport;
 import dev.stardust.vm.guest.GuestAgents;
 import dev.stardust.vm.snapshot.Snapshotter;
 import dev.stardust.vm.worker.RemoteMachine;
-import dev.stardust.vm.worker.WorkerException;
 import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -71,14 +68,7 @@ final class SnapshotHooks {
     }
 
     private static CompletionStage<?> pause(RemoteMachine machine) {
-        return machine.request(BaseExport.HOLD, Map.of(), Duration.ofMillis(BaseExport.HOLD_LIMIT_MS))
-                .exceptionally(failure -> {
-                    throw Causes.of(failure) instanceof WorkerException e && e.code() == WorkerException.Code.UNKNOWN_OP
-                            ? new ClusterException(
-                                    ErrorCode.REFUSED,
-                                    "an older Stardust started it: run 'stardust restart " + machine.name() + "' first")
-                            : new CompletionException(Causes.of(failure));
-                });
+        return machine.request(BaseExport.HOLD, Map.of(), Duration.ofMillis(BaseExport.HOLD_LIMIT_MS));
     }
 
     /** The guest's clocks stop during a long pause. After a short one, setting the time would add more error than it removes. */

@@ -176,15 +176,6 @@ public final class HostMirrors implements AutoCloseable {
         return mirrors.containsKey(name) ? mirrors.get(name).progress() : 0;
     }
 
-    public boolean allHostsHaveLevel(int level) {
-        return context.catalog().now().allHaveLevel(level);
-    }
-
-    /** Whether new mirrors may be created. */
-    public boolean areEnabled() {
-        return started && Mirrors.areEnabled(context.catalog().now());
-    }
-
     /** Whether the files at home are those of a mirror. Blocks. */
     public boolean isMirrored(String name) {
         return context.files().home(name).isMirrored();

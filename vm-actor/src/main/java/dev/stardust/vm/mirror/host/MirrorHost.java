@@ -41,9 +41,6 @@ public interface MirrorHost {
     /** Brings a volume up to date with its replica in the chunk store, if it has one. */
     void restoreReplica(String volume);
 
-    /** Stops replicating a disk or volume to the chunk store. */
-    void endReplica(String name) throws IOException;
-
     /** Durably stores a copy as chunks, and returns its manifest. */
     String seal(DiskLayers copy) throws IOException;
 

@@ -151,8 +151,7 @@ final class MirrorRole {
                 && (volume.replicated() != null
                         || picture.find(Kind.REPLICAS, name).isPresent())
                 && picture.find(Kind.MIRRORS, name).isEmpty()
-                && Mirrors.targets(picture, name).isEmpty()
-                && Mirrors.areEnabled(picture);
+                && Mirrors.targets(picture, name).isEmpty();
     }
 
     /** Makes the disk at home the first copy of a mirror. */

@@ -56,7 +56,7 @@ record OwnCopies(String name, MirrorContext context, Plans plans) {
 
     /** Makes the disk at home a copy, which no entry lists yet. */
     Found identifyHome() throws IOException {
-        context.host().endReplica(name);
+
         CopyRecord record = CopyRecord.first(MirrorContext.newCopyId(), name, 0);
         context.records().store(record);
         CopyFiles.identify(home(), record.id());
