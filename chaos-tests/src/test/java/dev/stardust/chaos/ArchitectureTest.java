@@ -42,7 +42,6 @@ import dev.stardust.vm.spec.VmSpec;
 import dev.stardust.vm.spec.Workload;
 import dev.stardust.vm.worker.CreateMachine;
 import java.io.IOException;
-import java.lang.reflect.Constructor;
 import java.lang.reflect.Field;
 import java.lang.reflect.RecordComponent;
 import java.nio.file.DirectoryStream;
@@ -249,6 +248,7 @@ class ArchitectureTest {
                                     // Translates Compose files.
                                     "dev.stardust.ops.compose..",
                                     "dev.stardust.ops.copy..",
+                                    "dev.stardust.ops.upgrade..",
                                     "dev.stardust.ops.ssh..",
                                     "dev.stardust.ops.local..",
                                     "dev.stardust.ops.setup..",
@@ -264,7 +264,6 @@ class ArchitectureTest {
     private static final Map<String, String> THREAD_CREATORS = Map.ofEntries(
             entry("cluster.background.Background", "is the runtime: the timer and the pool"),
             entry("cluster.background.ShutdownHook", "the JVM takes a shutdown hook as a thread"),
-            entry("cluster.protocol.Daemons", "a released class that older programs call"),
             entry("cluster.registry.LeaseKeeper", "renews the lease even when the process can start no more threads"),
             entry("cluster.registry.RaftRegistry", "sends the lease renewals, so it needs the same isolation"),
             entry("cluster.stream.RunningDriver", "makes Aeron's thread, to notice when it crashes"),
@@ -375,7 +374,7 @@ class ArchitectureTest {
                 Stream.of(Thread.class, ThreadPoolExecutor.class, ForkJoinPool.class, Timer.class)
                         .anyMatch(owner::isAssignableTo);
             case "newThread" -> owner.isAssignableTo(ThreadFactory.class);
-            case "named", "one" -> owner.getName().equals("dev.stardust.cluster.protocol.Daemons");
+
             case "dedicatedLane" -> owner.isEquivalentTo(Background.class);
             default -> owner.isEquivalentTo(Executors.class);
         };
@@ -402,10 +401,7 @@ class ArchitectureTest {
         return tests;
     }
 
-    /**
-     * Covers the product's packages, subpackages included. Deprecated types and members are exempt: they only keep old
-     * programs working, and the compiler rejects their use in the product.
-     */
+    /** Covers the product's packages, subpackages included. */
     @Test
     void packagesHaveNoCycles() {
         Map<String, Set<String>> uses = new TreeMap<>();
@@ -413,7 +409,7 @@ class ArchitectureTest {
             for (Dependency dependency : type.getDirectDependenciesFromSelf()) {
                 String target =
                         dependency.getTargetClass().getBaseComponentType().getPackageName();
-                if (!target.equals(type.getPackageName()) && !startsInDeprecatedCode(dependency)) {
+                if (!target.equals(type.getPackageName())) {
                     uses.computeIfAbsent(type.getPackageName(), name -> new TreeSet<>())
                             .add(target);
                 }
@@ -538,14 +534,11 @@ class ArchitectureTest {
     }
 
     @Test
-    void newPublicTypesAreUsedByAnotherPackage() throws IOException {
-        Set<String> local = PublicTypes.usedOnlyInTheirPackage(product(), CLASSES);
-        Set<String> stale = PublicTypes.released();
-        stale.removeAll(local);
-        local.removeAll(PublicTypes.released());
-        assertAll(
-                () -> assertEquals(Set.of(), local, "no other package uses these types: make them non-public"),
-                () -> assertEquals(Set.of(), stale, "remove these types from " + PublicTypes.RELEASED));
+    void publicTypesAreUsedByAnotherPackage() throws IOException {
+        assertEquals(
+                Set.of(),
+                PublicTypes.usedOnlyInTheirPackage(product(), CLASSES),
+                "no other package uses these types: make them non-public");
     }
 
     @Test
@@ -566,36 +559,28 @@ class ArchitectureTest {
         assertEquals(Set.of("dev.stardust.ops.client", "dev.stardust.ops.resource"), unmarked);
     }
 
-    /**
-     * The records that describe a VM, each with the parameter counts of the released constructors that it keeps besides the canonical one.
-     */
-    private static final Map<Class<?>, List<Integer>> SPECS = Map.of(
-            VmSpec.class, List.of(13, 14, 15),
-            ResolvedSpec.class, List.of(12, 15, 16),
-            Extras.class, List.of(2, 3),
-            Shape.class, List.of(),
-            Rules.class, List.of(9),
-            Workload.class, List.of(8, 11),
-            VmEntry.class, List.of(5, 10, 11),
-            SnapshotEntry.class, List.of(6, 7, 8),
-            CreateMachine.class, List.of(10, 11));
+    /** The records that describe a VM. */
+    private static final List<Class<?>> SPECS = List.of(
+            VmSpec.class,
+            ResolvedSpec.class,
+            Extras.class,
+            Shape.class,
+            Rules.class,
+            Workload.class,
+            VmEntry.class,
+            SnapshotEntry.class,
+            CreateMachine.class);
 
     @Test
-    void specsGetNoFurtherConstructors() {
-        SPECS.forEach((spec, released) -> assertEquals(
-                Stream.concat(released.stream(), Stream.of(spec.getRecordComponents().length))
-                        .toList(),
-                Stream.of(spec.getDeclaredConstructors())
-                        .map(Constructor::getParameterCount)
-                        .sorted()
-                        .toList(),
-                "use the builder of " + spec.getSimpleName()));
+    void specsHaveOnlyTheirCanonicalConstructor() {
+        SPECS.forEach(spec ->
+                assertEquals(1, spec.getDeclaredConstructors().length, "use the builder of " + spec.getSimpleName()));
     }
 
     @Test
     void onlyBuildersConstructSpecs() {
         List<String> positional = new ArrayList<>();
-        for (Class<?> spec : SPECS.keySet()) {
+        for (Class<?> spec : SPECS) {
             JavaClass type = CLASSES.get(spec);
             JavaMethod build = type.getMethod("builder").getRawReturnType().getMethod("build");
             type.getConstructors().stream()
@@ -609,7 +594,7 @@ class ArchitectureTest {
 
     @Test
     void toBuilderCopiesEveryComponent() {
-        for (Class<?> spec : SPECS.keySet()) {
+        for (Class<?> spec : SPECS) {
             assertEquals(
                     Stream.of(spec.getRecordComponents())
                             .map(RecordComponent::getName)
@@ -627,19 +612,6 @@ class ArchitectureTest {
         return CLASSES.stream()
                 .filter(type -> !type.getPackageName().startsWith("dev.stardust.chaos"))
                 .toList();
-    }
-
-    static boolean startsInDeprecatedCode(Dependency dependency) {
-        JavaClass origin = dependency.getOriginClass();
-        // ArchUnit names the originating member only in the description: "Method <NAME> calls ...".
-        String member = dependency.getDescription().replaceFirst("^[^<]*<(.*?)> .*", "$1");
-        return origin.isAnnotatedWith(Deprecated.class)
-                || origin.getEnclosingClass()
-                        .filter(outer -> outer.isAnnotatedWith(Deprecated.class))
-                        .isPresent()
-                || origin.getMembers().stream()
-                        .anyMatch(each -> each.isAnnotatedWith(Deprecated.class)
-                                && each.getFullName().equals(member));
     }
 
     private static ArchRule module(String name, String... known) {

@@ -10,7 +10,7 @@ import dev.stardust.chaos.net.Network.Namespace;
 import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.vm.actor.TestGuest;
+import dev.stardust.vm.start.TestGuestFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -80,7 +80,7 @@ class DevicesTest {
     /** An ISO whose boot loader would start the test guest. */
     private static Path iso() throws IOException {
         Path content = Files.createDirectories(folder.resolve("content").resolve("isolinux"));
-        Files.copy(TestGuest.extract(folder), content.resolve("guest.elf"));
+        Files.copy(TestGuestFile.extract(folder), content.resolve("guest.elf"));
         Files.writeString(
                 content.resolve("isolinux.cfg"),
                 """

@@ -10,7 +10,7 @@ import dev.stardust.chaos.linux.Pty;
 import dev.stardust.hypervisor.libc.ListeningSockets;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.vm.actor.TestGuest;
+import dev.stardust.vm.start.TestGuestFile;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -66,7 +66,7 @@ class GuestCommandsTest {
         cli.run("run", "--name", "bare", "--memory", "32MiB", "--host", host.name())
                 .ok();
         // A VM with a user-supplied kernel may have an agent, so the test guest is passed as one.
-        String kernel = TestGuest.extract(folder).toString();
+        String kernel = TestGuestFile.extract(folder).toString();
         cli.run("run", "--name", "web", "--memory", "32MiB", "--kernel", kernel, "--vsock", "--host", host.name())
                 .ok();
         Path program = Cli.home().resolve("vm-actor/target/classes/dev/stardust/vm/agent/stardust-agent");

@@ -71,7 +71,7 @@ final class ProcessRules {
         return found;
     }
 
-    /** Exempts deprecated members, and the CLI, which serves local volumes with the worker's disk code. */
+    /** Exempts the CLI, which serves local volumes with the worker's disk code. */
     static Set<String> workerCodeUsedElsewhere(List<JavaClass> product) {
         Set<String> found = new TreeSet<>();
         for (JavaClass type : product) {
@@ -80,7 +80,7 @@ final class ProcessRules {
             }
             for (Dependency dependency : type.getDirectDependenciesFromSelf()) {
                 JavaClass target = dependency.getTargetClass().getBaseComponentType();
-                if (runsIn(target, WORKER) && !ArchitectureTest.startsInDeprecatedCode(dependency)) {
+                if (runsIn(target, WORKER)) {
                     found.add(describe(type, target));
                 }
             }

@@ -3,8 +3,6 @@ package dev.stardust.chaos;
 import static com.tngtech.archunit.core.domain.JavaModifier.PROTECTED;
 import static com.tngtech.archunit.core.domain.JavaModifier.PUBLIC;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
-import static java.nio.charset.StandardCharsets.UTF_8;
-import static java.util.stream.Collectors.toCollection;
 
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.properties.HasModifiers;
@@ -20,11 +18,9 @@ import java.util.stream.Stream;
 
 /** Finds the top-level types that are public without need, for {@link ArchitectureTest}. */
 final class PublicTypes {
-    static final String RELEASED = "released-local-types.txt";
 
     /** The types that {@code docs/reference/java-api.md} lists. */
-    private static final Pattern SUPPORTED = Pattern.compile("ops\\.((client|resource)\\.\\w+|node\\.EmbeddedNode"
-            + "|api\\.(NodeOperations|ConsoleInput|Job|(Boot|Image|Kernel|Volume)Request))");
+    private static final Pattern SUPPORTED = Pattern.compile("ops\\.((client|resource)\\.\\w+|node\\.EmbeddedNode)");
 
     /** JNR implements this interface in a class loader of its own. */
     private static final Set<String> USED_BY_REFLECTION = Set.of("cluster.security.cipher.CryptoLibrary");
@@ -33,17 +29,7 @@ final class PublicTypes {
 
     private PublicTypes() {}
 
-    /** Returns the released types that would otherwise have to become non-public. */
-    static Set<String> released() throws IOException {
-        try (InputStream in = PublicTypes.class.getResourceAsStream("/" + RELEASED)) {
-            return new String(in.readAllBytes(), UTF_8)
-                    .lines()
-                    .filter(line -> !line.startsWith("#"))
-                    .collect(toCollection(TreeSet::new));
-        }
-    }
-
-    /** A type in the public signatures of a used or released type counts as used. */
+    /** A type in the public signatures of a used type counts as used. */
     static Set<String> usedOnlyInTheirPackage(List<JavaClass> product, Iterable<JavaClass> users) throws IOException {
         Set<String> needed = new HashSet<>(USED_BY_REFLECTION);
         for (JavaClass user : users) {
@@ -59,13 +45,13 @@ final class PublicTypes {
                 local.add(name);
             }
         }
-        Set<String> released = released();
+
         int before;
         do {
             before = needed.size();
             for (JavaClass type : product) {
                 String name = topLevelName(type.getName());
-                if (isVisible(type) && (needed.contains(name) || released.contains(name))) {
+                if (isVisible(type) && needed.contains(name)) {
                     signatureTypes(type).filter(other -> !other.equals(name)).forEach(needed::add);
                 }
             }

@@ -18,6 +18,7 @@ import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.List;
@@ -40,7 +41,7 @@ public final class TestCluster {
     public TestCluster host(String name, int cpus, int memoryMib, int level) {
         HostAddress address = HostAddress.ofPortBase("127.0.0.1", 7700);
         return write(
-                Kind.HOSTS.put(name, new HostEntry(name, address, memoryMib, cpus, null, false, 2, true, level)),
+                Kind.HOSTS.put(name, new HostEntry(name, address, memoryMib, cpus, null, false, level)),
                 Kind.ALIVE.put(name, "boot"));
     }
 
@@ -68,16 +69,16 @@ public final class TestCluster {
 
     /** Returns a VM of a deployment that spreads its VMs, and that fails over. */
     public static VmEntry replica(String name, String deployment, int memoryMib) {
-        return new VmEntry(
-                        entry(name, memoryMib).spec().toBuilder()
-                                .spread(deployment)
-                                .build(),
-                        deployment,
-                        "",
-                        null,
-                        null)
-                .under(new Rules(
-                        Rules.Restart.ALWAYS, 0, Rules.Origin.IMAGE, false, 0, Map.of(), Map.of(), null, false));
+        return VmEntry.builder()
+                .spec(entry(name, memoryMib).spec().toBuilder()
+                        .spread(deployment)
+                        .build())
+                .deployment(deployment)
+                .build()
+                .under(Rules.builder()
+                        .restart(Rules.Restart.ALWAYS)
+                        .from(Rules.Origin.IMAGE)
+                        .build());
     }
 
     public static VmEntry mounting(VmEntry vm, String volume, boolean readOnly) {
@@ -89,20 +90,18 @@ public final class TestCluster {
     }
 
     public static VmEntry entry(String name, int memoryMib) {
-        ResolvedSpec spec = new ResolvedSpec(
-                name,
-                memoryMib,
-                Cpus.ONE,
-                Boot.TEST_GUEST,
-                List.of(),
-                List.of(),
-                Extras.NONE,
-                null,
-                null,
-                null,
-                false,
-                "");
-        return new VmEntry(spec, "", "", null, null);
+        ResolvedSpec spec = ResolvedSpec.builder()
+                .name(name)
+                .memoryMib(memoryMib)
+                .cpus(Cpus.ONE)
+                .boot(Boot.TEST_GUEST)
+                .disks(List.of())
+                .networks(List.of())
+                .extras(Extras.NONE)
+                .spread("")
+                .hypervisor(Hypervisor.AUTO)
+                .build();
+        return VmEntry.builder().spec(spec).build();
     }
 
     public Picture picture() {

@@ -15,11 +15,14 @@ import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.scheduler.host.Fence;
+import dev.stardust.scheduler.placement.CpuNeed;
 import dev.stardust.scheduler.placement.Decision;
 import dev.stardust.scheduler.placement.Demand;
+import dev.stardust.scheduler.placement.HostCpus;
 import dev.stardust.scheduler.placement.HostView;
 import dev.stardust.scheduler.placement.Placer;
 import dev.stardust.vm.catalog.HostState;
+import dev.stardust.vm.spec.Rules;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -28,6 +31,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.TreeMap;
@@ -218,13 +222,28 @@ final class ClusterCommand implements Callable<Integer>, Need.Declared {
                         0,
                         List.of("kvm"),
                         Map.of(),
-                        Set.of()))
+                        Set.of(),
+                        false,
+                        Map.of(),
+                        false,
+                        false,
+                        HostCpus.UNKNOWN))
                 .toList());
         long[] tookNs = new long[PLACED];
         for (int n = 0; n < PLACED; n++) {
             int mib = 128 << random.nextInt(5);
             Demand demand = new Demand(
-                    "vm-" + n, host -> mib, "", "kvm", n / GROUP % 4 == 0 ? "group-" + n / GROUP : "", Set.of());
+                    "vm-" + n,
+                    host -> mib,
+                    "",
+                    "kvm",
+                    n / GROUP % 4 == 0 ? "group-" + n / GROUP : "",
+                    Set.of(),
+                    Rules.NONE,
+                    Map.of(),
+                    Set.of(),
+                    any -> Optional.empty(),
+                    CpuNeed.NONE);
             long beganNs = System.nanoTime();
             if (placer.place(demand) instanceof Decision.Refused) {
                 throw new ToolException(ToolException.INTERNAL, "the scheduler found no host for simulated VM " + n);

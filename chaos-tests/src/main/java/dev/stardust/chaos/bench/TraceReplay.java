@@ -66,8 +66,7 @@ final class TraceReplay {
             String id = Integer.toString(host);
             reports.add(new CpuReport(id));
             write(
-                    Kind.HOSTS.put(
-                            id, new HostEntry(id, address, memoryMib, hostCpus, null, true, 2, true, HostEntry.LEVEL)),
+                    Kind.HOSTS.put(id, new HostEntry(id, address, memoryMib, hostCpus, null, true, HostEntry.LEVEL)),
                     Kind.ALIVE.put(id, "boot"));
         }
         for (int vm = 0; vm < percents.size(); vm++) {
@@ -166,7 +165,9 @@ final class TraceReplay {
                         Demand.leaving(picture, vm.getValue(), ""),
                         picture.placed(vm.getKey()).host(),
                         (long) VM_MIB << 20,
-                        movedAt.containsKey(vm.getKey())))
+                        movedAt.containsKey(vm.getKey()),
+                        any -> (long) VM_MIB << 20,
+                        1))
                 .toList();
         List<RebalancePlan.Step> steps = RebalancePlan.of(HostView.of(picture), candidates, candidates.size());
         for (RebalancePlan.Step step : steps) {

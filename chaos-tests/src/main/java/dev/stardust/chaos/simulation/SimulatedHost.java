@@ -197,15 +197,7 @@ final class SimulatedHost {
         return Kind.HOSTS.put(
                 id,
                 new HostEntry(
-                        id,
-                        HostAddress.ofPortBase("127.0.0.1", 7700),
-                        MEMORY_MIB,
-                        1,
-                        null,
-                        false,
-                        HostEntry.PROTOCOL,
-                        true,
-                        HostEntry.LEVEL));
+                        id, HostAddress.ofPortBase("127.0.0.1", 7700), MEMORY_MIB, 1, null, false, HostEntry.LEVEL));
     }
 
     /** Removes all faults, and restarts the node if it has exited. */

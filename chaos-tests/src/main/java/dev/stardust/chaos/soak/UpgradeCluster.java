@@ -80,7 +80,7 @@ final class UpgradeCluster implements AutoCloseable {
         Version earlier = versions.put(member.name(), Version.today());
         Process node = nodes.start(member);
         LocalCluster.await("the upgraded " + member.name() + " exits", START_MS, () -> !node.isAlive());
-        String log = Files.readString(directory().resolve(member.name() + ".log"));
+        String log = Files.readString(member.data().resolve("node.log"));
         ToolException.require(
                 node.exitValue() != 0 && log.contains(reason), "expected the error '" + reason + "', but: " + log);
         versions.put(member.name(), earlier);

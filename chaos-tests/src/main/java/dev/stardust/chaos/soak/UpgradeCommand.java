@@ -14,7 +14,7 @@ import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.GuestThread;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.vm.actor.TestGuest;
+import dev.stardust.vm.start.TestGuestFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -116,7 +116,7 @@ final class UpgradeCommand implements Callable<Integer>, Need.Declared {
             Path folder = Files.createTempDirectory("stardust-upgrade-");
             teardown.add(() -> LocalCluster.deleteTree(folder));
 
-            kernel = TestGuest.extract(folder).toString();
+            kernel = TestGuestFile.extract(folder).toString();
             cluster = teardown.add(new UpgradeCluster(Files.createDirectory(folder.resolve("nodes"))));
             if (release.equals(Version.LATEST)) {
                 upgradeRunning(older);
@@ -208,7 +208,7 @@ final class UpgradeCommand implements Callable<Integer>, Need.Declared {
     }
 
     private void refusesNewSettings(Member upgraded) {
-        String schedule = "cluster backup-schedule set --every 1d --exclude-bind /srv s3://backups";
+        String schedule = "cluster backups schedule --exclude-bind /srv s3://backups?endpoint=http://127.0.0.1:1";
         UpgradeCluster.requireRefusal(OLDER_HOST, () -> run(upgraded, schedule.split(" ")));
     }
 

@@ -437,13 +437,12 @@ class JvmMirrorTest extends OnThreeHosts {
     }
 
     @Test
-    void anOlderNodeCannotJoinAClusterThatHasMirrors() throws Exception {
-        runOn("node-2", "");
+    void aNodeOf03CannotJoin() throws Exception {
         Map<String, String> older = Map.of("host", "older", "name", "older", "raft", "127.0.0.1:1");
 
         CliException refusal = assertThrows(
                 CliException.class, () -> user.nodes().client(user.at()).post("/cluster/admit", older));
 
-        assertTrue(refusal.getMessage().contains("Upgrade it first"), refusal.getMessage());
+        assertTrue(refusal.getMessage().contains("runs Stardust 0.3 or older. Install"), refusal.getMessage());
     }
 }

@@ -6,10 +6,10 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.External;
-import dev.stardust.vm.actor.TestGuest;
 import dev.stardust.vm.catalog.ImageEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.start.TestGuestFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -39,7 +39,8 @@ class JvmServiceTest extends OnThreeHosts {
     @Test
     void aGuestWithoutTheAgentIsStoppedThroughItsPowerButton() throws Exception {
         String file = "name: own\nvms: [{name: os, memory: 32MiB, args: 'rate_mibs=0 power_button=1', kernel: %s}]";
-        user.with("deploy", file.formatted(TestGuest.extract(cluster.folder()))).ok();
+        user.with("deploy", file.formatted(TestGuestFile.extract(cluster.folder())))
+                .ok();
 
         user.out("restart os");
         user.out("deployment stop own");

@@ -54,10 +54,10 @@ final class HotplugMachine implements AutoCloseable {
                 .withBase(base)
                 .withDisks(List.copyOf(config.disks.keySet()));
         machine = QemuMachine.create(
-                new QemuSpec(spec, directory, config.parts),
+                new QemuSpec(spec, directory, config.parts, null, null),
                 List.copyOf(config.disks.values()),
                 status -> {},
-                new QemuHost(Accelerator.TCG, Blake3::hashPages, null, pid -> {}));
+                new QemuHost(Accelerator.TCG, Blake3::hashPages, null, pid -> {}, false));
         hotplug = machine.hotplug();
     }
 

@@ -45,16 +45,6 @@ public final class DiskMender implements AutoCloseable {
     private ChunkId lastRoot;
 
     /**
-     * Deletes the repair notes of the previous run. Readers that still need a repair request it again.
-     *
-     * @param store this host's chunk store
-     * @param source fetches chunks into that store
-     */
-    public DiskMender(ChunkStore store, ChunkTier source) throws IOException {
-        this(store, source, new SharedMaps(store), () -> false);
-    }
-
-    /**
      * @param hasRemote whether there is a remote tier, for which readers wait instead of getting an I/O error
      */
     public DiskMender(ChunkStore store, ChunkTier source, SharedMaps maps, BooleanSupplier hasRemote)

@@ -75,16 +75,6 @@ public final class MemoryArrival implements AutoCloseable {
     private volatile boolean stopped;
     private final AtomicBoolean warned = new AtomicBoolean();
 
-    /**
-     * Creates a loader; {@link #start} starts it.
-     *
-     * @param whole the additional name that the file gets once it is complete
-     */
-    public MemoryArrival(Path arriving, Path whole, Manifest manifest, ChunkTier source, Listener listener)
-            throws IOException {
-        this(arriving, whole, PatchedManifest.of(manifest), source, listener);
-    }
-
     /** Creates a loader for saved memory that may have patches. */
     public MemoryArrival(Path arriving, Path whole, PatchedManifest content, ChunkTier source, Listener listener)
             throws IOException {

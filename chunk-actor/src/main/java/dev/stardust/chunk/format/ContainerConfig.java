@@ -49,18 +49,6 @@ public record ContainerConfig(
         steps = List.copyOf(steps);
     }
 
-    /** Creates a configuration without metadata. */
-    public ContainerConfig(
-            List<String> command,
-            int entrypoint,
-            Map<String, String> variables,
-            String folder,
-            String user,
-            String stopSignal,
-            List<BuildStep> steps) {
-        this(command, entrypoint, variables, folder, user, stopSignal, steps, null);
-    }
-
     /** Creates a configuration without build history. */
     ContainerConfig(
             List<String> command,
@@ -69,7 +57,7 @@ public record ContainerConfig(
             String folder,
             String user,
             String stopSignal) {
-        this(command, entrypoint, variables, folder, user, stopSignal, List.of());
+        this(command, entrypoint, variables, folder, user, stopSignal, List.of(), null);
     }
 
     /** Returns a copy with the build history and the metadata of an image's whole configuration. */

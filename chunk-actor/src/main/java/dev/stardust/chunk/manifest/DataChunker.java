@@ -1,6 +1,5 @@
 package dev.stardust.chunk.manifest;
 
-import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.FastCdc;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.store.ChunkSink;
@@ -97,11 +96,6 @@ public final class DataChunker implements AutoCloseable {
         filled += length;
         uncut = filled;
         position = offset + length;
-    }
-
-    /** Adds an already stored chunk at {@code offset}, unchanged. */
-    public void keep(long offset, int length, ChunkId id) throws IOException {
-        keep(offset, offset + length, manifest -> manifest.add(offset, length, id));
     }
 
     /** Adds the stored extents of {@link Manifest.Builder#keep}. */

@@ -51,15 +51,10 @@ public sealed interface ChunkMessages extends ClusterMessage, ChunkShards.Comman
      *
      * @param anywhere whether the host should also accept chunks of shards that it does not own, as a substitute
      *     for an owner
-     * @param verify whether the host must read the chunks that it has, and replace damaged ones; older versions ignore it
+     * @param verify whether the host must read the chunks that it has, and replace damaged ones
      */
     record PutChunks(String from, long requestId, long epoch, byte[] ids, boolean anywhere, boolean verify)
-            implements Request {
-        /** Creates a request that trusts the host's index. */
-        public PutChunks(String from, long requestId, long epoch, byte[] ids, boolean anywhere) {
-            this(from, requestId, epoch, ids, anywhere, false);
-        }
-    }
+            implements Request {}
 
     /** The first response to {@link PutChunks}: the chunks that the host lacks and now expects on the stream. */
     record ChunksWanted(long requestId, byte[] ids) implements Reply {}

@@ -3,7 +3,6 @@ package dev.stardust.chunk.ring;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.StoredChunk;
-import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestFiles;
 import dev.stardust.chunk.store.ChunkMissingException;
 import dev.stardust.chunk.store.ChunkStore;
@@ -97,19 +96,9 @@ public final class RingTier implements ChunkTier {
         LOG.warn("the local copy of a chunk is damaged, fetching a replica from another host: {}", damage.getMessage());
     }
 
-    /** Fetches all chunks of a manifest to this host and returns the manifest. Blocks. */
-    public Manifest whole(ChunkId root) throws IOException {
-        return ManifestFiles.fetch(this, root);
-    }
-
     /** Writes the image that a manifest describes to a file, atomically. Blocks. */
     public void copy(ChunkId root, Path target) throws IOException {
         ManifestFiles.copy(this, root, target);
-    }
-
-    /** Stores a file durably in the distributed store and returns its manifest's root id. Blocks. */
-    public ChunkId keep(Path file) throws IOException {
-        return ManifestFiles.store(this, file);
     }
 
     @Override

@@ -137,12 +137,6 @@ public final class DirtyBlocks {
         return next(0) == blocks;
     }
 
-    /** Returns whether a number from {@code from} up to, but not including, {@code to} is a member. */
-    boolean intersects(long from, long to) {
-        long limit = Math.min(to, blocks);
-        return nextBit(from, 0, limit) < limit;
-    }
-
     /** Returns where the run of members, or of other numbers, that starts at {@code from} ends; at most {@code limit}. */
     public long runEnd(long from, long limit) {
         return nextBit(from, contains(from) ? -1L : 0, Math.min(limit, blocks));

@@ -1,16 +1,13 @@
 package dev.stardust.chunk.volume;
 
-import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.FastCdc;
 import dev.stardust.chunk.chunk.NativeBuffer;
-import dev.stardust.chunk.store.ChunkSink;
 import dev.stardust.chunk.store.ChunkSource;
 import dev.stardust.chunk.store.UnsupportedVersionException;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
-import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.ArrayDeque;
@@ -20,8 +17,7 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * One batch of a disk's write log: a sequence of writes that can be replayed. A worker records the writes in a file,
- * and this class stores that file as chunks. Each batch links to the previous one. Little-endian.
+ * One batch of a disk's write log: a sequence of writes that can be replayed. Versions 0.1b to 0.4 wrote them. Each batch links to the previous one. Little-endian.
  *
  * <pre>
  *  a write                                   the batch's index chunk
@@ -38,9 +34,6 @@ public record WriteBatch(ChunkId previous, List<ChunkId> chunks) {
     /** The size of a write's header. */
     public static final int HEAD_BYTES = 20;
 
-    /** The maximum size of a batch. */
-    public static final int MOST_BYTES = 64 << 20;
-
     private static final long MAGIC = 0x5345544952574453L;
     private static final int VERSION = 1;
     private static final int DATA = 0x41544144;
@@ -48,35 +41,6 @@ public record WriteBatch(ChunkId previous, List<ChunkId> chunks) {
     private static final int PREVIOUS_AT = 16;
     private static final int IDS_AT = 48;
     private static final int PIECE_BYTES = FastCdc.MAX_CHUNK_BYTES;
-
-    /** Encodes a write's header. A write of zeros consists only of the header. */
-    public static void putHead(ByteBuffer head, long offset, long length, boolean zeros) {
-        head.putLong(0, offset).putLong(8, length).putInt(16, zeros ? ZERO : DATA);
-    }
-
-    /** Stores a file of writes as chunks and returns the batch's id. It is durable after the sink's next sync. */
-    public static ChunkId store(InputStream writes, ChunkId previous, ChunkSink sink) throws IOException {
-        List<ChunkId> ids = new ArrayList<>();
-        ByteBuffer piece = ByteBuffer.allocateDirect(PIECE_BYTES).order(ByteOrder.LITTLE_ENDIAN);
-        for (byte[] bytes = writes.readNBytes(PIECE_BYTES); bytes.length > 0; bytes = writes.readNBytes(PIECE_BYTES)) {
-            if (ids.size() == MOST_BYTES / PIECE_BYTES) {
-                throw new IOException("a write batch must not exceed " + MOST_BYTES + " bytes");
-            }
-            ids.add(put(piece.clear().put(bytes).flip(), sink));
-        }
-        piece.clear().putLong(0, MAGIC).putInt(8, VERSION).putInt(12, ids.size());
-        previous.put(piece, PREVIOUS_AT);
-        for (int i = 0; i < ids.size(); i++) {
-            ids.get(i).put(piece, IDS_AT + i * ChunkId.BYTES);
-        }
-        return put(piece.limit(IDS_AT + ids.size() * ChunkId.BYTES), sink);
-    }
-
-    private static ChunkId put(ByteBuffer bytes, ChunkSink sink) throws IOException {
-        ChunkId id = Blake3.hash(bytes);
-        sink.put(id, bytes);
-        return id;
-    }
 
     /** Reads a batch's index chunk. */
     public static WriteBatch read(ChunkId id, ChunkSource source) throws IOException {

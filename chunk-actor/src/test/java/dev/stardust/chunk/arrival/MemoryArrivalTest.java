@@ -84,7 +84,7 @@ class MemoryArrivalTest {
                 (self, method, args) -> args[0] instanceof Collection<?> ids && !Collections.disjoint(ids, away)
                         ? CompletableFuture.failedFuture(new IOException("its host is away"))
                         : method.invoke(store, args));
-        return new MemoryArrival(file, whole, manifest, source, new MemoryArrival.Listener() {
+        return new MemoryArrival(file, whole, PatchedManifest.of(manifest), source, new MemoryArrival.Listener() {
             @Override
             public void touched(int[] pieces) {}
 

@@ -227,7 +227,7 @@ class ArrivingDiskTest {
     @Test
     void repairsADamagedChunkForTheReaderAndTheStore() throws Exception {
         int second = damage();
-        try (DiskMender mender = new DiskMender(here, new Elsewhere())) {
+        try (DiskMender mender = new DiskMender(here, new Elsewhere(), new SharedMaps(here), () -> false)) {
             assertArrayEquals(image, await(mendedBy(mender), 0, image.length));
         }
         assertArrayEquals(
@@ -239,12 +239,12 @@ class ArrivingDiskTest {
     void withoutAGoodCopyAReadFailsUntilThereIsOne() throws Exception {
         int second = damage();
         away = true;
-        try (DiskMender mender = new DiskMender(here, new Elsewhere())) {
+        try (DiskMender mender = new DiskMender(here, new Elsewhere(), new SharedMaps(here), () -> false)) {
             ManifestVolume disk = mendedBy(mender);
             assertThrows(CorruptChunkException.class, () -> await(disk, second, 10));
         }
         away = false;
-        try (DiskMender mender = new DiskMender(here, new Elsewhere())) {
+        try (DiskMender mender = new DiskMender(here, new Elsewhere(), new SharedMaps(here), () -> false)) {
             // A stale note, which is not a response to this reader.
             MendNote.of(Optional.empty())
                     .write(here.folder(), imported.manifest().id(1));

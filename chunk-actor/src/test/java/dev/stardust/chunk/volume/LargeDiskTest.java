@@ -191,13 +191,4 @@ class LargeDiskTest {
         maps.redirect(Set.of(store.put(ByteBuffer.wrap(content(1)))));
         assertImageAt(1, 1 + 9_000 * KINDS);
     }
-
-    @Test
-    void aWorkerOfAnOlderVersionGetsAMapWithoutParts() throws IOException {
-        maps.writeWholeMapsWhile(() -> true);
-        Disks.write(disk, 0, Disks.random(99, 4096));
-
-        assertFalse(maps.find(snapshot()).orElseThrow().hasParts());
-        assertImageAt(1, EXTENTS - 1);
-    }
 }

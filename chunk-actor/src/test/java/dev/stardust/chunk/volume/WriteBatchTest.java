@@ -7,12 +7,13 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
+import dev.stardust.chunk.chunk.FastCdc;
 import dev.stardust.chunk.testing.MemoryChunks;
-import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -33,8 +34,26 @@ class WriteBatchTest {
 
     private final MemoryChunks chunks = new MemoryChunks();
 
+    /** Stores a batch as earlier releases did. */
     private ChunkId store(byte[] writes, ChunkId previous) throws IOException {
-        return WriteBatch.store(new ByteArrayInputStream(writes), previous, chunks);
+        int count = (writes.length + FastCdc.MAX_CHUNK_BYTES - 1) / FastCdc.MAX_CHUNK_BYTES;
+        ByteBuffer index = ByteBuffer.allocate(48 + count * ChunkId.BYTES).order(ByteOrder.LITTLE_ENDIAN);
+        index.put(0, "SDWRITES".getBytes(StandardCharsets.US_ASCII))
+                .putInt(8, 1)
+                .putInt(12, count);
+        previous.put(index, 16);
+        for (int i = 0; i < count; i++) {
+            int from = i * FastCdc.MAX_CHUNK_BYTES;
+            put(Arrays.copyOfRange(writes, from, Math.min(writes.length, from + FastCdc.MAX_CHUNK_BYTES)))
+                    .put(index, 48 + i * ChunkId.BYTES);
+        }
+        return put(index.array());
+    }
+
+    private ChunkId put(byte[] chunk) throws IOException {
+        ChunkId id = Blake3.hash(chunk);
+        chunks.put(id, ByteBuffer.allocateDirect(chunk.length).put(chunk).flip());
+        return id;
     }
 
     private byte[] replayed(ChunkId head, Path folder) throws IOException {
@@ -50,7 +69,7 @@ class WriteBatchTest {
     }
 
     @Test
-    void versionOneIsWrittenAndReadAsItWas(@TempDir Path folder) throws IOException {
+    void readsVersionOne(@TempDir Path folder) throws IOException {
         ChunkId id = store(GOLDEN_WRITES, ChunkId.ZERO);
         assertEquals(
                 "5344575249544553" + "01000000" + "01000000" + "00".repeat(32)
@@ -72,7 +91,9 @@ class WriteBatchTest {
                 int offset = random.nextInt(DISK_BYTES - length);
                 byte[] data = zeros ? new byte[length] : Disks.random(random.nextLong(), length);
                 ByteBuffer written = ByteBuffer.allocate(WriteBatch.HEAD_BYTES).order(ByteOrder.LITTLE_ENDIAN);
-                WriteBatch.putHead(written, offset, length, zeros);
+                written.putLong(offset)
+                        .putLong(length)
+                        .put((zeros ? "ZERO" : "DATA").getBytes(StandardCharsets.US_ASCII));
                 writes.write(written.array());
                 writes.write(data, 0, zeros ? 0 : length);
                 System.arraycopy(data, 0, expected, offset, length);

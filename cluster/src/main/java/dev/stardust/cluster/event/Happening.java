@@ -20,14 +20,4 @@ public record Happening(
         String text,
         String by,
         @JsonInclude(JsonInclude.Include.NON_NULL) String vmId,
-        @JsonInclude(JsonInclude.Include.NON_NULL) Boolean aboutVm) {
-    /** An event that is not a request. */
-    public Happening(long number, long atMs, String kind, String name, String text, String by, String vmId) {
-        this(number, atMs, kind, name, text, by, vmId, null);
-    }
-
-    /** An event without a VM id. */
-    public Happening(long number, long atMs, String kind, String name, String text, String by) {
-        this(number, atMs, kind, name, text, by, null);
-    }
-}
+        @JsonInclude(JsonInclude.Include.NON_NULL) Boolean aboutVm) {}

@@ -85,13 +85,6 @@ public final class HostDirectory implements HostVerdicts {
         return registry.now().get(ALIVE + hostId).isPresent();
     }
 
-    /** Returns the sorted ids of the hosts with a valid lease. */
-    public List<String> living() {
-        return registry.now().under(ALIVE).stream()
-                .map(entry -> entry.key().substring(ALIVE.length()))
-                .toList();
-    }
-
     /**
      * Returns the Pekko seed nodes: the live hosts, oldest lease first, and this host. Pekko lets only the first seed
      * node found a new cluster, and only if no other responds. Once this node has seen its own lease granted, every

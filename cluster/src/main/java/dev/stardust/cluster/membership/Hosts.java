@@ -20,8 +20,8 @@ import org.apache.pekko.actor.typed.ActorRefResolver;
 import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.AskPattern;
 
-/** Sends asynchronous requests to the actors on any host of the cluster. */
-public final class Hosts {
+/** Sends asynchronous requests to the actors on any host of the cluster. Tests override {@link #actor}. */
+public class Hosts {
     private final Supplier<ActorSystem<?>> system;
     private final HostDirectory directory;
 

@@ -57,7 +57,7 @@ final class RenewalBatcher {
         return next.result();
     }
 
-    /** Returns the result in a leader's response. A declined renewal has none, and an older leader responds with its log index. */
+    /** Returns the result in a leader's response. A declined renewal has none. */
     static Optional<TxnResult> resultIn(byte[] response) {
         try {
             return Optional.of(TxnCodec.decodeResult(response));

@@ -50,12 +50,7 @@ public final class Credentials extends X509ExtendedKeyManager {
 
     /** Creates the credentials of the node at that address, with TLS required. */
     public Credentials(Authority authority, String address, Supplier<Instant> clock) {
-        this(authority, address, clock, TlsStage.REQUIRES);
-    }
-
-    /** Creates the credentials of a node at the given TLS stage. */
-    public Credentials(Authority authority, String address, Supplier<Instant> clock, TlsStage stage) {
-        this(authority, address, clock, stage, HostKey.create());
+        this(authority, address, clock, TlsStage.REQUIRES, HostKey.create());
     }
 
     /** Creates the credentials of a node with its host's key. */

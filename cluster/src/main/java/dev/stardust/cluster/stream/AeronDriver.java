@@ -35,7 +35,7 @@ public final class AeronDriver implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(AeronDriver.class);
 
-    /** The default, for loopback and for workers that are too old to choose a size. */
+    /** The default, for loopback. */
     static final int TERM_BYTES = 1 << 20;
 
     /** With less free disk space, new streams get the default term buffers. */

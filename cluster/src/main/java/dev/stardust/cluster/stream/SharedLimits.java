@@ -14,7 +14,7 @@ import org.agrona.concurrent.UnsafeBuffer;
 
 /**
  * The limits for all streams of a host, in a file of the driver's directory that the node and its workers map. All
- * zeros, as for a driver that is too old to create the file, mean small buffers and no bandwidth limit. Thread-safe.
+ * zeros mean small buffers and no bandwidth limit. Thread-safe.
  */
 final class SharedLimits {
     private static final String FILE = "limits.dat";

@@ -33,16 +33,6 @@ public record StreamSession(
         checkMtu(mtuBytes);
     }
 
-    /** Creates the session of a receiver that has enough disk space. */
-    public StreamSession(String endpoint, int streamId, int sessionId, long token, int mtuBytes, String secret) {
-        this(endpoint, streamId, sessionId, token, mtuBytes, secret, null);
-    }
-
-    /** Creates an unencrypted session. */
-    public StreamSession(String endpoint, int streamId, int sessionId, long token, int mtuBytes) {
-        this(endpoint, streamId, sessionId, token, mtuBytes, null);
-    }
-
     static void checkMtu(int mtuBytes) {
         if (mtuBytes < MIN_MTU_BYTES || mtuBytes > MAX_MTU_BYTES || mtuBytes % 32 != 0) {
             throw new IllegalArgumentException("MTU " + mtuBytes + " is not a multiple of 32 from " + MIN_MTU_BYTES

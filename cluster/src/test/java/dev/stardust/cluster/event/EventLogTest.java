@@ -31,8 +31,8 @@ class EventLogTest {
         try (EventLog log = open()) {
             assertEquals(
                     List.of(
-                            new Happening(1, 7, "vm", "a", "one  [2J", "ann"),
-                            new Happening(2, 7, "vm", "a", "two", "")),
+                            new Happening(1, 7, "vm", "a", "one  [2J", "ann", null, null),
+                            new Happening(2, 7, "vm", "a", "two", "", null, null)),
                     log.after(0));
         }
     }

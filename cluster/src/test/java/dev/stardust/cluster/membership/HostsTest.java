@@ -24,12 +24,14 @@ final class HostsTest {
     private final ActorSystem<Void> system =
             ActorSystem.create(Behaviors.empty(), "hosts", ConfigFactory.parseString("pekko.actor.provider = local"));
     private final FakeRegistry registry = new FakeRegistry();
-    private final Hosts hosts = new Hosts(() -> system, new HostDirectory(registry), new Hosts.Interpreter() {
+    private final Hosts hosts = new Hosts(() -> system, new HostDirectory(registry)) {
         @Override
-        public <M> ActorRef<M> to(ActorSystem<?> asker, String name, ActorRef<M> there) {
-            return asker.ignoreRef();
+        public <M> ActorRef<M> actor(String hostId, String name) {
+            return registry.now().get(HostDirectory.HOSTS + hostId).isPresent()
+                    ? system.ignoreRef()
+                    : super.actor(hostId, name);
         }
-    });
+    };
 
     /** The host has an older version, so that the interpreter chooses the recipient. */
     @BeforeEach

@@ -86,7 +86,7 @@ class RenewalBatcherTest {
 
     /** A response without a result makes the host commit the renewal itself, as it does for the expired lease above. */
     @Test
-    void theLogIndexOfAnOlderLeaderIsNoResult() {
+    void anUnreadableResponseIsNoResult() {
         TxnResult result = new TxnResult(true, 1, 1);
         byte[] encoded = TxnCodec.encode(result);
         assertEquals(Optional.of(result), RenewalBatcher.resultIn(encoded));

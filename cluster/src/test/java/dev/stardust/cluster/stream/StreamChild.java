@@ -20,7 +20,9 @@ final class StreamChild {
                 Integer.parseInt(args[4]),
                 Integer.parseInt(args[5]),
                 Long.parseLong(args[6]),
-                Integer.parseInt(args[7]));
+                Integer.parseInt(args[7]),
+                null,
+                null);
         int frames = Integer.parseInt(args[2]);
         try (StreamTransport transport = StreamTransport.connect(Path.of(args[0]), args[1]);
                 StreamSender sender = transport.openSender(session)) {

@@ -355,7 +355,13 @@ class StreamTest {
         try (StreamReceiver receiver = b.openReceiver()) {
             StreamSession right = receiver.session();
             StreamSession wrong = new StreamSession(
-                    right.endpoint(), right.streamId(), right.sessionId() + 1, right.token(), right.mtuBytes());
+                    right.endpoint(),
+                    right.streamId(),
+                    right.sessionId() + 1,
+                    right.token(),
+                    right.mtuBytes(),
+                    null,
+                    null);
             try (StreamSender sender = a.openSender(wrong)) {
                 UnsafeBuffer payload = new UnsafeBuffer(new byte[4]);
                 StreamException nobody = assertThrows(StreamException.class, () -> sender.send(payload, 0, 4, 1000));

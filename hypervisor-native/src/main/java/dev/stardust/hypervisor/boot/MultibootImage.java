@@ -74,10 +74,6 @@ final class MultibootImage {
         }
     }
 
-    BootFile file() {
-        return file;
-    }
-
     List<Piece> pieces() {
         return pieces;
     }

@@ -39,21 +39,6 @@ public record MachineSpec(
         disks = List.copyOf(disks);
     }
 
-    /** Creates a spec with all features of its CPU model. */
-    public MachineSpec(
-            String name,
-            int memoryMib,
-            int vcpus,
-            CpuTemplate cpu,
-            BootSpec boot,
-            Path base,
-            Path serialLog,
-            Path console,
-            List<Disk> disks,
-            MachineLayout layout) {
-        this(name, memoryMib, vcpus, cpu, boot, base, serialLog, console, disks, layout, null);
-    }
-
     /** Creates a spec with fixed hardware. */
     public MachineSpec(
             String name,
@@ -65,7 +50,7 @@ public record MachineSpec(
             Path serialLog,
             Path console,
             List<Disk> disks) {
-        this(name, memoryMib, vcpus, cpu, boot, base, serialLog, console, disks, null);
+        this(name, memoryMib, vcpus, cpu, boot, base, serialLog, console, disks, null, null);
     }
 
     /** Returns a copy with the given hotplug state. */
@@ -87,11 +72,6 @@ public record MachineSpec(
     public MachineSpec withCpus(int count, CpuTemplate template) {
         return new MachineSpec(
                 name, memoryMib, count, template, boot, base, serialLog, console, disks, layout, features);
-    }
-
-    /** Returns a copy that is limited to these CPU features. */
-    public MachineSpec withFeatures(CpuFeatureSet limit) {
-        return new MachineSpec(name, memoryMib, vcpus, cpu, boot, base, serialLog, console, disks, layout, limit);
     }
 
     /** Returns a copy with the given boot configuration. */

@@ -36,11 +36,6 @@ public record ProcessMemory(long guestBytes, long otherBytes) {
         }
     }
 
-    /** Returns the bytes of host memory that one guest's RAM uses in this process. */
-    public static long here(GuestMemory guest) throws IOException {
-        return ofSelf(guest).guestBytes();
-    }
-
     /** Measures this process in one scan, but counts the RAM of only one guest. */
     public static ProcessMemory ofSelf(GuestMemory guest) throws IOException {
         long[] bytes = new long[2];

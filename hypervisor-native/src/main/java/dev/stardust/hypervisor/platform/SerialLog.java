@@ -57,7 +57,7 @@ public final class SerialLog implements ConsoleBackend {
      * @throws UncheckedIOException if it cannot be opened for writing
      */
     public SerialLog(Path path) {
-        this(path, limitOf(path));
+        this(path, limitOf(path), System::currentTimeMillis);
     }
 
     private static Path limitFile(Path log) {
@@ -78,10 +78,6 @@ public final class SerialLog implements ConsoleBackend {
         } catch (IOException | NumberFormatException none) {
             return LIMIT;
         }
-    }
-
-    SerialLog(Path path, int limit) {
-        this(path, limit, System::currentTimeMillis);
     }
 
     SerialLog(Path path, int limit, LongSupplier clockMs) {

@@ -136,11 +136,6 @@ public final class MmioTransport implements BusDevice, AutoCloseable {
         return wakeups;
     }
 
-    /** Returns the virtio device id (section 5). */
-    public int deviceId() {
-        return device.deviceId();
-    }
-
     /** Returns whether the device is stopped until its driver resets it. */
     public boolean stopped() {
         return status.has(NEEDS_RESET);

@@ -209,7 +209,7 @@ class SerialPortTest {
     void logThatPassesItsLimitKeepsItsNewerHalfFromTheStartOfALine() throws IOException {
         Path small = dir.resolve("small.log");
         StringBuilder all = new StringBuilder();
-        try (SerialLog bounded = new SerialLog(small, 10_000)) {
+        try (SerialLog bounded = new SerialLog(small, 10_000, System::currentTimeMillis)) {
             SerialPort out = new SerialPort(bounded, line::add);
             for (int i = 0; i < 3000; i++) {
                 String text = "line " + i + "\n";

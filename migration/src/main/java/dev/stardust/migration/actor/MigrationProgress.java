@@ -60,35 +60,6 @@ public record MigrationProgress(
         this(known, phase, detail, outcome, rounds, last, totalMs, pausedUs, estimateMs, slowedPercent, going, null);
     }
 
-    /** Creates a progress without a current round. */
-    public MigrationProgress(
-            boolean known,
-            String phase,
-            String detail,
-            String outcome,
-            List<RoundStats> rounds,
-            boolean last,
-            long totalMs,
-            long pausedUs,
-            long estimateMs,
-            int slowedPercent) {
-        this(known, phase, detail, outcome, rounds, last, totalMs, pausedUs, estimateMs, slowedPercent, null);
-    }
-
-    /** Creates a progress without throttling. */
-    public MigrationProgress(
-            boolean known,
-            String phase,
-            String detail,
-            String outcome,
-            List<RoundStats> rounds,
-            boolean last,
-            long totalMs,
-            long pausedUs,
-            long estimateMs) {
-        this(known, phase, detail, outcome, rounds, last, totalMs, pausedUs, estimateMs, 0);
-    }
-
     /** Creates a progress without a downtime estimate. */
     public MigrationProgress(
             boolean known,
@@ -99,7 +70,7 @@ public record MigrationProgress(
             boolean last,
             long totalMs,
             long pausedUs) {
-        this(known, phase, detail, outcome, rounds, last, totalMs, pausedUs, 0);
+        this(known, phase, detail, outcome, rounds, last, totalMs, pausedUs, 0, 0, null);
     }
 
     /** Returns the response of a target that is fetching chunks. */

@@ -79,11 +79,6 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         public Migrate {
             terms = Objects.requireNonNullElse(terms, Terms.USUAL);
         }
-
-        /** Creates a request with the default options. */
-        public Migrate(Attempt attempt, String spec, ActorRef<Answer> replyTo) {
-            this(attempt, spec, null, replyTo);
-        }
     }
 
     /** Cancels an outgoing migration, unless it is too late. */

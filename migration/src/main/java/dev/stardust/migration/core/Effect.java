@@ -16,12 +16,7 @@ public sealed interface Effect {
      * @param glance whether a possibly stale local read is enough, because a transaction checks it later; otherwise
      *     the read is linearizable
      */
-    record ReadRegistry(long readId, String key, boolean glance) implements Effect {
-        /** Creates a linearizable read. */
-        public ReadRegistry(long readId, String key) {
-            this(readId, key, false);
-        }
-    }
+    record ReadRegistry(long readId, String key, boolean glance) implements Effect {}
 
     /** Sends a message to the migration actor of another host. */
     record Tell(String host, PeerMessage message) implements Effect {}

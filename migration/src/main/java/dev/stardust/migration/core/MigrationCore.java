@@ -192,10 +192,6 @@ public abstract sealed class MigrationCore permits SourceCompletion, MigrationTa
         setTimer(TXN_TIMER, limits.commitTimeoutMs());
     }
 
-    final boolean proposing() {
-        return txn != null;
-    }
-
     final void dropTxn() {
         txn = null;
         purpose = null;

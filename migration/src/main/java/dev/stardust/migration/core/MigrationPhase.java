@@ -36,9 +36,4 @@ public enum MigrationPhase {
     ABORTED,
     /** The VM was lost with a host or a worker. */
     FAILED;
-
-    /** Whether the migration has finished. */
-    public boolean isFinal() {
-        return this == DONE || this == ABORTED || this == FAILED;
-    }
 }

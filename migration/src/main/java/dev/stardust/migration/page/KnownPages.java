@@ -41,9 +41,6 @@ public final class KnownPages implements AutoCloseable {
     private static final int HASH_BYTES = 16;
     private static final int ENTRY_BYTES = HASH_BYTES + 2 * Integer.BYTES;
 
-    /** The size of an index with {@link #MOST} entries. */
-    public static final long MOST_BYTES = (long) MOST * ENTRY_BYTES;
-
     /** Covers 1 TiB. */
     private static final int MAX_ENTRIES = 1 << 28;
 
@@ -106,9 +103,9 @@ public final class KnownPages implements AutoCloseable {
         return 4L * Integer.BYTES * maxEntries(guestPages);
     }
 
-    /** Whether pages may be missing. An older target stops at {@link #MOST} entries. */
+    /** Whether pages may be missing. */
     boolean mayBeTruncated(long guestPages) {
-        return entries == MOST || entries >= maxEntries(guestPages);
+        return entries >= maxEntries(guestPages);
     }
 
     /** Writes the index of these files, with at most {@link #MOST} entries, and returns their number. */

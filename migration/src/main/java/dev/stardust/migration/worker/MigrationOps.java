@@ -163,39 +163,17 @@ public final class MigrationOps {
         public ReceiveStart {
             known = known == null ? List.of() : List.copyOf(known);
         }
-
-        /** Creates a request whose known pages are copied, not used in place. */
-        public ReceiveStart(String aeronFolder, String endpoint, boolean sealed, List<String> known) {
-            this(aeronFolder, endpoint, sealed, known, false);
-        }
-
-        /** Creates a request without known pages. */
-        public ReceiveStart(String aeronFolder, String endpoint, boolean sealed) {
-            this(aeronFolder, endpoint, sealed, null);
-        }
-        /** Creates a request for an unencrypted stream. */
-        public ReceiveStart(String aeronFolder, String endpoint) {
-            this(aeronFolder, endpoint, false);
-        }
     }
 
     /**
      * The arguments of {@link #SEND_KNOWN}.
      *
      * @param index the path of a {@link KnownPages} index
-     * @param key the key of the {@link KeyedHasher} that built it; null for a BLAKE3
-     *     index
-     * @param inPlace whether the target's memory can start as the single file that the index covers; null for a
-     *     BLAKE3 index
+     * @param key the key of the {@link KeyedHasher} that built it
+     * @param inPlace whether the target's memory can start as the single file that the index covers
      */
-    @JsonInclude(JsonInclude.Include.NON_NULL)
     @RunsIn(BOTH)
-    public record Known(String index, String key, Boolean inPlace) {
-        /** Creates a request for a BLAKE3 index. */
-        public Known(String index) {
-            this(index, null, null);
-        }
-    }
+    public record Known(String index, String key, boolean inPlace) {}
 
     /** The arguments of {@link #SEND_FREE}: the guest's list of its free pages. */
     @RunsIn(BOTH)

@@ -1,6 +1,5 @@
 package dev.stardust.migration.worker;
 
-import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.stream.StreamReceiver;
@@ -81,7 +80,6 @@ final class SendSession {
     private final List<MemoryTransfer.Sender> blocks = new ArrayList<>();
     private SourceLog log;
 
-    /** Null if the target is too old to accept them. */
     private SourceLog logTimes;
 
     private boolean handedOver;
@@ -168,11 +166,11 @@ final class SendSession {
         if (informed != null) {
             return informed;
         }
-        boolean inPlace = Boolean.TRUE.equals(told.inPlace()) && rounds == 0;
+        boolean inPlace = told.inPlace() && rounds == 0;
         informed = submit("cannot read the target's page index for VM " + vm.name(), () -> {
             try {
                 KnownPages known = resources.add(KnownPages.open(Path.of(told.index())));
-                PageHasher hasher = told.key() == null ? Blake3::hashPages : new KeyedHasher(told.key());
+                PageHasher hasher = new KeyedHasher(told.key());
                 if (inPlace && encoder.targetBeginsAs(known, hasher, pages.unsent())) {
                     out.startFromCachedMemory();
                 } else {

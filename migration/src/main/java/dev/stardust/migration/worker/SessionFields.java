@@ -6,7 +6,7 @@ import java.util.Map;
 import java.util.Objects;
 
 /**
- * The fields of a session besides those of its stream. An older target sets none of the later ones.
+ * The fields of a session besides those of its stream.
  *
  * @param takesOver whether the target may run the guest as soon as the transfer is complete
  * @param logTimes whether the target accepts the timestamps of the serial log

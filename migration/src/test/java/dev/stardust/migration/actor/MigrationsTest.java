@@ -61,7 +61,7 @@ final class MigrationsTest {
     void handOverToASilentTarget() {
         registry.write(entering("a"), entering("b"), Kind.PLACEMENTS.put("web", new Placement("a", 1)));
         source = kit.spawn(Migrations.create("a", registry, this::work, host -> target.ref(), Set::of, LIMITS));
-        source.tell(new Migrations.Migrate(ATTEMPT, "{}", kit.system().ignoreRef()));
+        source.tell(new Migrations.Migrate(ATTEMPT, "{}", null, kit.system().ignoreRef()));
         await("offer");
         source.tell(PeerWire.of(new PeerMessage.Accepted(ATTEMPT, "session")));
         await("ask");
@@ -149,7 +149,8 @@ final class MigrationsTest {
 
     private static Op entering(String host) {
         return Kind.HOSTS.put(
-                host, new HostEntry(host, HostAddress.ofPortBase("127.0.0.1", 7700), 1024, 2, null, false, 2));
+                host,
+                new HostEntry(host, HostAddress.ofPortBase("127.0.0.1", 7700), 1024, 2, null, false, HostEntry.LEVEL));
     }
 
     private static RegistryState applied(RegistryState state, List<Op> ops) {

@@ -82,7 +82,9 @@ class BatchedStreamTest {
                             to.streamId(),
                             to.sessionId(),
                             to.token(),
-                            to.mtuBytes()));
+                            to.mtuBytes(),
+                            null,
+                            null));
         }
         assertEquals(DATAGRAM, largest.get());
         assertTrue(lost.get() > 5, lost + " were lost");

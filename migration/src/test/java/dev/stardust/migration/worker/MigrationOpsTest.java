@@ -23,7 +23,6 @@ import dev.stardust.migration.stream.StreamWriter;
 import dev.stardust.migration.worker.TestHost.Guest;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.qemu.Accelerator;
-import dev.stardust.vm.worker.WorkerCodec;
 import dev.stardust.vm.worker.WorkerException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
@@ -195,7 +194,9 @@ class MigrationOpsTest {
         beatsAfter(guest, 3);
         Guest target = right.create(null, MEMORY_MIB, BUSY, null);
         String session = Json.read(
-                        session(target, new MigrationOps.ReceiveStart(right.aeronFolder(), right.endpoint)),
+                        session(
+                                target,
+                                new MigrationOps.ReceiveStart(right.aeronFolder(), right.endpoint, false, null, false)),
                         ObjectNode.class)
                 .put(MigrationOps.TAKES_OVER, true)
                 .toString();
@@ -265,13 +266,14 @@ class MigrationOpsTest {
                 "has a kernel",
                 guest,
                 MigrationOps.RECEIVE_START,
-                new MigrationOps.ReceiveStart(left.aeronFolder(), left.endpoint));
+                new MigrationOps.ReceiveStart(left.aeronFolder(), left.endpoint, false, null, false));
         assertRefused(
                 "malformed",
                 guest,
                 MigrationOps.SEND_START,
                 new MigrationOps.SendStart(left.aeronFolder(), "{\"token\":1"));
-        MigrationOps.ReceiveStart receive = new MigrationOps.ReceiveStart(right.aeronFolder(), right.endpoint);
+        MigrationOps.ReceiveStart receive =
+                new MigrationOps.ReceiveStart(right.aeronFolder(), right.endpoint, false, null, false);
         String session = session(target, receive);
         assertEquals(session, session(target, receive));
         MigrationOps.SendStart send = new MigrationOps.SendStart(left.aeronFolder(), session);
@@ -297,16 +299,6 @@ class MigrationOpsTest {
     }
 
     @Test
-    void indexRequestIsCompatibleWithOlderWorkers() {
-        MigrationOps.Known older = new MigrationOps.Known("index");
-        assertEquals("{\"index\":\"index\"}", WorkerCodec.toTree(older).toString());
-        for (MigrationOps.Known told : List.of(
-                older, new MigrationOps.Known("index", "key", false), new MigrationOps.Known("index", "key", true))) {
-            assertEquals(told, WorkerCodec.fromTree(WorkerCodec.toTree(told), MigrationOps.Known.class));
-        }
-    }
-
-    @Test
     void rejectsMalformedFrames() throws Exception {
         byte[][] nonsense = {
             {},
@@ -321,7 +313,9 @@ class MigrationOpsTest {
         for (byte[] frame : nonsense) {
             Guest target = right.create(null, MEMORY_MIB, BUSY, null);
             StreamSession session = Json.read(
-                    session(target, new MigrationOps.ReceiveStart(right.aeronFolder(), right.endpoint)),
+                    session(
+                            target,
+                            new MigrationOps.ReceiveStart(right.aeronFolder(), right.endpoint, false, null, false)),
                     StreamSession.class);
             try (StreamTransport transport = StreamTransport.connect(Path.of(left.aeronFolder()), left.endpoint);
                     StreamSender sender = transport.openSender(session)) {
@@ -365,7 +359,7 @@ class MigrationOpsTest {
     void streamEndingBeforeLastRoundFails() throws Exception {
         Guest target = right.create(null, MEMORY_MIB, BUSY, null);
         StreamSession session = Json.read(
-                session(target, new MigrationOps.ReceiveStart(right.aeronFolder(), right.endpoint)),
+                session(target, new MigrationOps.ReceiveStart(right.aeronFolder(), right.endpoint, false, null, false)),
                 StreamSession.class);
         try (StreamTransport transport = StreamTransport.connect(Path.of(left.aeronFolder()), left.endpoint);
                 StreamSender sender = transport.openSender(session)) {
@@ -386,7 +380,8 @@ class MigrationOpsTest {
     }
 
     private static void startMove(Guest from, Guest to) throws Exception {
-        String session = session(to, new MigrationOps.ReceiveStart(to.host().aeronFolder(), to.host().endpoint));
+        String session = session(
+                to, new MigrationOps.ReceiveStart(to.host().aeronFolder(), to.host().endpoint, false, null, false));
         from.ask(MigrationOps.SEND_START, new MigrationOps.SendStart(from.host().aeronFolder(), session));
     }
 

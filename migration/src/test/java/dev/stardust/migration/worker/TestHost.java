@@ -148,18 +148,19 @@ final class TestHost implements AutoCloseable {
                 "disk0",
                 false,
                 DiskLimit.NONE);
-        CreateMachine spec = new CreateMachine(
-                "a",
-                1,
-                memoryMib,
-                Cpus.ONE,
-                kernel == null ? null : Boot.of(copied(kernel, vms), commandLine),
-                copied(base, data.resolve("bases")),
-                log.toString(),
-                List.of(disk),
-                Devices.NONE,
-                accelerator,
-                "");
+        CreateMachine spec = CreateMachine.builder()
+                .vm("a")
+                .epoch(1)
+                .memoryMib(memoryMib)
+                .cpus(Cpus.ONE)
+                .boot(kernel == null ? null : Boot.of(copied(kernel, vms), commandLine))
+                .base(copied(base, data.resolve("bases")))
+                .serialLog(log.toString())
+                .disks(List.of(disk))
+                .devices(Devices.NONE)
+                .qemu(accelerator)
+                .tag("")
+                .build();
         return new Guest(this, await(workers.create(spec, false)), log);
     }
 
@@ -169,18 +170,19 @@ final class TestHost implements AutoCloseable {
         Path vm = Files.createDirectories(data.resolve("vms").resolve("a"));
         Path log = vm.resolve("serial.log");
         Files.deleteIfExists(log);
-        CreateMachine spec = new CreateMachine(
-                "a",
-                1,
-                memoryMib,
-                Cpus.ONE,
-                kernel == null ? null : Boot.of(copied(kernel, vm), ""),
-                copied(base, data.resolve("bases")),
-                log.toString(),
-                List.of(),
-                Devices.NONE,
-                Accelerator.TCG,
-                "");
+        CreateMachine spec = CreateMachine.builder()
+                .vm("a")
+                .epoch(1)
+                .memoryMib(memoryMib)
+                .cpus(Cpus.ONE)
+                .boot(kernel == null ? null : Boot.of(copied(kernel, vm), ""))
+                .base(copied(base, data.resolve("bases")))
+                .serialLog(log.toString())
+                .disks(List.of())
+                .devices(Devices.NONE)
+                .qemu(Accelerator.TCG)
+                .tag("")
+                .build();
         return new Guest(this, await(workers.create(spec, true)), log);
     }
 

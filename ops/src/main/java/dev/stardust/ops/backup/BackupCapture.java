@@ -143,7 +143,7 @@ public final class BackupCapture {
         if (skipsObjects) {
             return BackupStore.PARTIAL;
         }
-        // An older node would not list the other name, and would collect the backup's chunks as garbage.
+        // A node of 0.4 would not list the other name, and would collect the backup's chunks as garbage.
         boolean allUpgraded =
                 picture.hosts().values().stream().allMatch(host -> host.level() >= HostEntry.SAFE_DEFAULTS_LEVEL);
         return !lacksBinds ? "" : allUpgraded ? BackupStore.WITHOUT_BINDS : BackupStore.PARTIAL;

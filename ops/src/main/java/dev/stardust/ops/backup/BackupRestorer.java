@@ -165,7 +165,7 @@ public final class BackupRestorer {
     /** Refuses a restore that cannot even begin. */
     private void prepare() {
         if (new RestoredClones(backup).hasRestoredCopy()) {
-            // An older node would take the copy for a clone, and remove its volumes with it.
+            // A node of 0.4 would take the copy for a clone, and remove its volumes with it.
             current().requireLevel(HostEntry.SAFE_DEFAULTS_LEVEL);
         }
         if (!current().find(Kind.SETTINGS, startedSetting()).equals(Optional.of(source.backup()))) {

@@ -36,11 +36,6 @@ public final class BuildCache {
         return Files.createTempDirectory(Files.createDirectories(folder()), "build-");
     }
 
-    /** Removes a directory with its contents. */
-    public static void remove(Path work) throws IOException {
-        TemporaryDirectory.remove(work);
-    }
-
     /** Returns the cached file, creating it atomically if it is missing. */
     static Path file(String name, Maker maker) throws IOException {
         Path file = folder().resolve(name);

@@ -125,7 +125,7 @@ public final class BundleReader {
             return Optional.of(
                     "its saved memory needs " + vm.vm().hypervisor().label() + ", which no host in this cluster has");
         }
-        // An older node cannot read the mark of an untrusted state, and a state without it stays trusted.
+        // A node of 0.4 cannot read the mark of an untrusted state, and a state without it stays trusted.
         return trusted || picture.allHaveLevel(HostEntry.SAFE_DEFAULTS_LEVEL)
                 ? Optional.empty()
                 : Optional.of("its saved memory needs a trusted signer until all hosts are upgraded");

@@ -149,7 +149,7 @@ public final class OwnVolumes {
         return own.contains(name) ? find(name, name).orElseGet(() -> newName(name)) : name;
     }
 
-    /** An older node would not find the substitute again. */
+    /** A node of 0.4 would not find the substitute again. */
     private String newName(String name) {
         if (!picture.volumes().containsKey(name) || !picture.allHaveLevel(HostEntry.SAFE_DEFAULTS_LEVEL)) {
             return name;

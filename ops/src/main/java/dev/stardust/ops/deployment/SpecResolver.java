@@ -166,7 +166,7 @@ public record SpecResolver(
                                 CopyNetworks.requireListed(
                                         spec.vms().get(i), entries.get(i).spec());
                             }
-                            // An older leader would drop these settings.
+                            // A leader of 0.4 would drop these settings.
                             entries.stream()
                                     .flatMap(vm -> HostEntry.levelsFor(vm.spec()).stream())
                                     .distinct()

@@ -21,11 +21,6 @@ public final class ProductVersion {
         return NUMBER;
     }
 
-    /** Returns the abbreviated commit, with {@code -dirty} for uncommitted changes, or {@code unknown}. */
-    public static String commit() {
-        return COMMIT;
-    }
-
     /** Returns the version and the commit, as in {@code 1.2.3 (commit 0123abcd)}. */
     public static String text() {
         return NUMBER + " (commit " + COMMIT + ")";

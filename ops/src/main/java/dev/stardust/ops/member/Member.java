@@ -35,7 +35,6 @@ import dev.stardust.ops.upgrade.OldNodes;
 import dev.stardust.ops.upgrade.OldWorkers;
 import dev.stardust.scheduler.actor.Leader;
 import dev.stardust.scheduler.snapshot.SnapshotDesk;
-import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.Hypervisors;
 import dev.stardust.vm.actor.MigrationTag;
@@ -55,7 +54,6 @@ import dev.stardust.vm.worker.HostMemory;
 import dev.stardust.vm.worker.WorkerLauncher;
 import java.io.IOException;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
@@ -63,9 +61,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutorService;
-import java.util.function.Function;
 import java.util.function.Predicate;
-import org.apache.pekko.actor.typed.ActorRef;
 
 /**
  * The runtime of a node that belongs to a cluster. It starts the node's components in dependency order, gives the API
@@ -286,11 +282,6 @@ public final class Member implements AutoCloseable {
         return lease.isCutOff();
     }
 
-    /** Returns whether the lease has run out or a quorum is unreachable right now. Blocks briefly. */
-    public boolean lacksMajority() {
-        return lease.lacksMajority();
-    }
-
     public Liveness liveness() {
         return lease;
     }
@@ -452,19 +443,8 @@ public final class Member implements AutoCloseable {
         return new Leader(registry::leader, hosts, catalog);
     }
 
-    /** Sends a request to the host of a VM. Fails if the VM does not exist or its host is unreachable. */
-    public <R> CompletionStage<R> askHostOf(
-            String vm, Duration timeout, String what, Function<ActorRef<R>, HostActor.Command> message) {
-        return vmClient().ask(vm, timeout, what, message);
-    }
-
     public VmClient vmClient() {
         return new VmClient(catalog, hostDesk());
-    }
-
-    /** Returns why a host's lease ended, if this node saw it end. */
-    public Optional<String> whyLost(String hostId) {
-        return lease.whyLost(hostId);
     }
 
     @Override

@@ -69,7 +69,7 @@ final class AuthorityInstaller {
     }
 
     /**
-     * Handles the request of an older version, which switches all hosts at once. With a null CA, it only prepares for a
+     * Switches this host to TLS in one step. With a null CA, it only prepares for a
      * loss of quorum.
      */
     void adopt(String authority) throws IOException {

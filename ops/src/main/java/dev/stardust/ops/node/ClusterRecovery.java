@@ -10,7 +10,6 @@ import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.cluster.security.JoinToken;
 import dev.stardust.cluster.security.TlsStage;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.member.FileWork;
 import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.member.Member;
@@ -297,14 +296,6 @@ final class ClusterRecovery implements AutoCloseable {
         long newest =
                 living.stream().mapToLong(peer -> peer.standing().generation()).reduce(own, Math::max);
         return Math.max(newest + 1, now.getEpochSecond());
-    }
-
-    private boolean answers(String id, String address) {
-        try {
-            return keys.client(address).ask(Nodes.SELF, null).id().equals(id);
-        } catch (CliException e) {
-            return false;
-        }
     }
 
     private void requireNoMajority(List<Peers.Peer> living) {

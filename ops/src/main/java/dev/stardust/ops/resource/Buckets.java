@@ -125,24 +125,7 @@ public final class Buckets {
             boolean download,
             boolean allowUnencrypted,
             boolean check,
-            RestoreSelection only) {
-        /** Creates a request for the whole backup. */
-        public RestoreRequest(
-                String url,
-                String backup,
-                boolean confirmed,
-                boolean download,
-                boolean allowUnencrypted,
-                boolean check) {
-            this(url, backup, confirmed, download, allowUnencrypted, check, null);
-        }
-
-        /** Creates a request without the check of the data. */
-        public RestoreRequest(
-                String url, String backup, boolean confirmed, boolean download, boolean allowUnencrypted) {
-            this(url, backup, confirmed, download, allowUnencrypted, false);
-        }
-    }
+            RestoreSelection only) {}
 
     /**
      * One volume or one deployment of a backup.
@@ -155,17 +138,12 @@ public final class Buckets {
      * The result or preview of a restore.
      *
      * @param counts the number of images, volumes and so on
-     * @param problems in a preview, why the restore would fail in part; missing from an older node
+     * @param problems in a preview, why the restore would fail in part
      */
     public record RestoreResult(
             String name, String cluster, Map<String, Integer> counts, List<String> warnings, List<String> problems) {
         public RestoreResult {
             problems = problems == null ? List.of() : problems;
-        }
-
-        /** Creates a result without problems. */
-        public RestoreResult(String name, String cluster, Map<String, Integer> counts, List<String> warnings) {
-            this(name, cluster, counts, warnings, List.of());
         }
     }
 

@@ -60,12 +60,7 @@ public final class Bundles {
      * @param encrypted whether the bundle will be encrypted; memory that may hold secrets is only exported if it is
      * @param offer the client's one-time X25519 public key; required to export persistent memory
      */
-    public record Pack(@Needed String of, Boolean memory, boolean encrypted, String offer) {
-        /** Creates a request that cannot export persistent memory. */
-        public Pack(String of, Boolean memory, boolean encrypted) {
-            this(of, memory, encrypted, null);
-        }
-    }
+    public record Pack(@Needed String of, Boolean memory, boolean encrypted, String offer) {}
 
     /**
      * The description that a client writes into a bundle.
@@ -102,12 +97,7 @@ public final class Bundles {
      * @param notes how the VM will behave differently in this cluster
      * @param declared the ports and host directories of the original VM; missing if it had none
      */
-    public record Checked(String root, String signer, String known, String vm, List<String> notes, Declared declared) {
-        /** Creates the result for a bundle that declares nothing. */
-        public Checked(String root, String signer, String known, String vm, List<String> notes) {
-            this(root, signer, known, vm, notes, null);
-        }
-    }
+    public record Checked(String root, String signer, String known, String vm, List<String> notes, Declared declared) {}
 
     /**
      * The ports and host directories that a bundle declares. The VM gets only those that a {@link Run} request lists.

@@ -20,14 +20,8 @@ public final class Checks {
      * @param facts descriptions of the host's hardware and software for a bug report, by name; the names may change
      */
     public record HostReport(String version, long timeMs, List<Finding> findings, Map<String, String> facts) {
-        /** Older nodes report no facts. */
         public HostReport {
             facts = facts == null ? Map.of() : facts;
-        }
-
-        /** Creates a report without facts. */
-        public HostReport(String version, long timeMs, List<Finding> findings) {
-            this(version, timeMs, findings, Map.of());
         }
     }
 

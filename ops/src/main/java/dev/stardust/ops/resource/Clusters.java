@@ -177,7 +177,7 @@ public final class Clusters {
      * @param news one line for each completed step
      */
     public record Secured(List<String> hosts, List<String> waiting, List<String> news) {
-        /** Creates the response of an older version, which switches all hosts at once. */
+        /** Creates a result without news. */
         public Secured(List<String> hosts, List<String> waiting) {
             this(hosts, waiting, List.of());
         }
@@ -218,36 +218,10 @@ public final class Clusters {
             long credentials,
             Admitted admitted,
             Map<String, String> addresses) {
-        /** Creates the response of a version whose hosts cannot change their addresses. */
-        public Standing(
-                String host,
-                String cluster,
-                long generation,
-                long revision,
-                boolean member,
-                boolean removed,
-                String tls,
-                String authority,
-                long credentials,
-                Admitted admitted) {
-            this(host, cluster, generation, revision, member, removed, tls, authority, credentials, admitted, null);
-        }
 
-        /** Creates the response of a version without host keys. */
-        public Standing(
-                String host,
-                String cluster,
-                long generation,
-                long revision,
-                boolean member,
-                boolean removed,
-                String tls) {
-            this(host, cluster, generation, revision, member, removed, tls, null, 0, null);
-        }
-
-        /** Creates the response of a version without TLS stages. */
+        /** Creates the status of a host that reports no details. */
         public Standing(String host, String cluster, long generation, long revision, boolean member, boolean removed) {
-            this(host, cluster, generation, revision, member, removed, null);
+            this(host, cluster, generation, revision, member, removed, null, null, 0, null, null);
         }
     }
 
@@ -286,21 +260,5 @@ public final class Clusters {
             List<String> vms,
             List<String> volumes,
             List<String> tokens,
-            List<String> outdated) {
-        /** Creates the result for a cluster whose reachable hosts have all replicated writes. */
-        public Recovery(
-                String from,
-                List<String> hosts,
-                List<String> away,
-                List<String> vms,
-                List<String> volumes,
-                List<String> tokens) {
-            this(from, hosts, away, vms, volumes, tokens, List.of());
-        }
-
-        /** Creates the result for a cluster without named tokens. */
-        public Recovery(String from, List<String> hosts, List<String> away, List<String> vms, List<String> volumes) {
-            this(from, hosts, away, vms, volumes, List.of());
-        }
-    }
+            List<String> outdated) {}
 }

@@ -108,7 +108,7 @@ public final class Dashboard {
      * @param zone missing if it has none
      * @param reason why it is not alive or accepts no VMs, or empty
      * @param reservedMib the memory that its VMs reserve
-     * @param cpuMillicores its present load; missing if it does not respond or runs an older version
+     * @param cpuMillicores its present load; missing if it does not respond
      */
     public record Host(
             @Needed String name,

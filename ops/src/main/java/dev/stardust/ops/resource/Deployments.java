@@ -153,7 +153,7 @@ public final class Deployments {
      * @param wanted the desired number of VMs after scaling; {@code vms} counts all existing VMs
      * @param upToDate how many of the wanted VMs run the wanted revision, or are stopped and will boot it
      * @param status {@code updating}, {@code rolling back}, {@code halted}, {@code held}, {@code restoring} or {@code restore failed}; missing if no deploy is unfinished
-     * @param failing the wanted VMs that are unhealthy, have crashed or are lost; missing from an older version
+     * @param failing the wanted VMs that are unhealthy, have crashed or are lost
      * @param cloneOf the snapshot that it is a clone of; missing for any other deployment
      * @param expires when a clone is removed, ISO 8601
      * @param copyOf the deployment whose backup was restored under this name; missing for any other deployment
@@ -172,51 +172,14 @@ public final class Deployments {
             String cloneOf,
             String expires,
             String copyOf,
-            Boolean confined) {
-        /** The summary of a deployment that is no clone. */
-        public Summary(
-                String name,
-                int vms,
-                int running,
-                long memoryMib,
-                int revision,
-                Integer wanted,
-                Integer upToDate,
-                String status,
-                Integer failing) {
-            this(name, vms, running, memoryMib, revision, wanted, upToDate, status, failing, null, null, null, null);
-        }
-
-        /** A summary that does not count the failing VMs. */
-        public Summary(
-                String name,
-                int vms,
-                int running,
-                long memoryMib,
-                int revision,
-                Integer wanted,
-                Integer upToDate,
-                String status) {
-            this(name, vms, running, memoryMib, revision, wanted, upToDate, status, null);
-        }
-
-        /** A summary that does not compare revisions. */
-        public Summary(String name, int vms, int running, long memoryMib, int revision, Integer wanted) {
-            this(name, vms, running, memoryMib, revision, wanted, null, null);
-        }
-
-        /** Creates the response of an older version. */
-        public Summary(String name, int vms, int running, long memoryMib, int revision) {
-            this(name, vms, running, memoryMib, revision, null);
-        }
-    }
+            Boolean confined) {}
 
     /**
      * A deployment with its VMs, revision history and quota.
      *
-     * @param summary its row in the list; missing from an older version
+     * @param summary its row in the list
      * @param failure why the last update is rolling back or has halted; else missing
-     * @param members the revision of each VM; missing from an older version
+     * @param members the revision of each VM
      */
     public record Details(
             String name,
@@ -225,12 +188,7 @@ public final class Deployments {
             Limits quota,
             Summary summary,
             String failure,
-            List<MemberRevision> members) {
-        /** Details that do not compare revisions. */
-        public Details(String name, List<Vms.Vm> vms, List<Version> history, Limits quota) {
-            this(name, vms, history, quota, null, null, null);
-        }
-    }
+            List<MemberRevision> members) {}
 
     /**
      * The revision that a VM of a deployment runs.
@@ -253,12 +211,7 @@ public final class Deployments {
      * @param options the options of the deploy that replaced values of the file, such as {@code --name staging}; missing if there were none
      */
     public record Version(
-            int revision, String made, String note, Map<String, Integer> counts, String text, String options) {
-        /** A revision without such options. */
-        public Version(int revision, String made, String note, Map<String, Integer> counts, String text) {
-            this(revision, made, note, counts, text, null);
-        }
-    }
+            int revision, String made, String note, Map<String, Integer> counts, String text, String options) {}
 
     /** A request to scale a deployment: the replica count for each named entry of its file. */
     public record Scale(Map<String, Integer> counts) {}

@@ -134,12 +134,7 @@ public final class Images {
             long sizeBytes,
             String sha256,
             @DescribedAs(ImageBoot.class) JsonNode boot,
-            boolean loading) {
-        /** Describes an image that is not loading. */
-        public Image(String name, String manifest, long sizeBytes, String sha256, JsonNode boot) {
-            this(name, manifest, sizeBytes, sha256, boot, false);
-        }
-    }
+            boolean loading) {}
 
     /**
      * An image with its origin and its users.
@@ -200,7 +195,7 @@ public final class Images {
      * @param sources the repositories that it would be pulled from, mirrors first
      * @param told whether the name or a node setting specifies the registry, as opposed to Docker's default
      * @param hint a suggestion of a similar name to append to an error message; may be empty
-     * @param volumes the paths of the {@code VOLUME}s of {@code image}; missing from an older node
+     * @param volumes the paths of the {@code VOLUME}s of {@code image}
      */
     public record Sought(
             String image,

@@ -90,18 +90,13 @@ public final class Nodes {
      *
      * @param allowRestart true to restart the VMs that cannot migrate live on another host
      */
-    public record Deadline(Integer seconds, Boolean allowRestart) {
-        /** Creates a request that restarts only containers. */
-        public Deadline(Integer seconds) {
-            this(seconds, null);
-        }
-    }
+    public record Deadline(Integer seconds, Boolean allowRestart) {}
 
     /**
      * The progress of draining a host.
      *
      * @param deadline in ISO 8601 format; missing if there is none
-     * @param volumes the volumes that no VM uses; missing from an older node
+     * @param volumes the volumes that no VM uses
      */
     public record Drain(String host, String deadline, List<Leaving> vms, List<Leaving> volumes) {
         public Drain {
@@ -144,17 +139,12 @@ public final class Nodes {
      * @param problem why replication is stalled, or empty
      * @param disabled true if the host's settings disable replication; else missing
      */
-    public record Copying(String host, int percent, String problem, Boolean disabled) {
-        /** The progress of a host that may replicate. */
-        public Copying(String host, int percent, String problem) {
-            this(host, percent, problem, null);
-        }
-    }
+    public record Copying(String host, int percent, String problem, Boolean disabled) {}
 
     /**
      * The number of chunks that have only one replica on a live host.
      *
-     * @param uncounted hosts that are not included, because they are still counting or run an older version
+     * @param uncounted hosts that are not included, because they are still counting
      */
     public record SingleCopies(long chunks, List<String> uncounted) {}
 
@@ -187,12 +177,7 @@ public final class Nodes {
      * @param linux the hypervisor for Linux guests: {@code kvm}, {@code qemu} or {@code none}
      * @param selfTest the self-test of Stardust's VMM; missing if the node runs none
      */
-    public record Hypervisors(Kvm kvm, Qemu qemu, @OneOf({"kvm", "qemu", "none"}) String linux, SelfTest selfTest) {
-        /** Describes a host without a self-test. */
-        public Hypervisors(Kvm kvm, Qemu qemu, String linux) {
-            this(kvm, qemu, linux, null);
-        }
-    }
+    public record Hypervisors(Kvm kvm, Qemu qemu, @OneOf({"kvm", "qemu", "none"}) String linux, SelfTest selfTest) {}
 
     /**
      * The state of the test with which a host proves that Linux runs on Stardust's VMM.
@@ -255,11 +240,6 @@ public final class Nodes {
         public Newcomer(String host, String name, String raft, Boolean encrypted) {
             this(host, name, raft, encrypted, HostEntry.LEVEL);
         }
-
-        /** Describes a host that does not encrypt its data. */
-        public Newcomer(String host, String name, String raft) {
-            this(host, name, raft, null);
-        }
     }
 
     /**
@@ -278,9 +258,9 @@ public final class Nodes {
      * @param full the names of the hosts whose disk is full
      * @param tls whether the responding node has the cluster's certificate authority
      * @param switching the hosts that still accept plain text during a switch to TLS; else missing
-     * @param losses whether the VMs that can fail over would survive the loss of a host, and of a zone if there are any; missing from an older node
+     * @param losses whether the VMs that can fail over would survive the loss of a host, and of a zone if there are any
      * @param cpuDifference a difference between the hosts' CPUs that {@code cpu-baseline} would hide; else missing
-     * @param withoutCopies the running VMs that cannot fail over until their next start gives their disks copies; missing from an older node
+     * @param withoutCopies the running VMs that cannot fail over until their next start gives their disks copies
      */
     public record Cluster(
             String uuid,

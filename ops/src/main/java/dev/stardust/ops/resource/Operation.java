@@ -47,57 +47,20 @@ public record Operation<Q, A>(
         DOWNLOAD
     }
 
-    /** Creates an operation for administrators. */
-    public Operation(
-            String method,
-            String path,
-            Class<Q> request,
-            Class<A> answer,
-            boolean isLong,
-            String summary,
-            Map<String, Class<?>> parameters,
-            boolean audited,
-            boolean needsQuorum,
-            GcHold gcHold) {
-        this(
-                method,
-                path,
-                request,
-                answer,
-                isLong,
-                summary,
-                parameters,
-                audited,
-                needsQuorum,
-                gcHold,
-                Role.ADMINISTRATOR);
-    }
-
-    /** Creates an operation with the default guards of its method. */
-    public Operation(
-            String method,
-            String path,
-            Class<Q> request,
-            Class<A> answer,
-            boolean isLong,
-            String summary,
-            Map<String, Class<?>> parameters) {
-        this(
-                method,
-                path,
-                request,
-                answer,
-                isLong,
-                summary,
-                parameters,
-                isWrite(method),
-                isWrite(method),
-                isWrite(method) ? GcHold.REQUEST : GcHold.NONE);
-    }
-
     /** Creates an operation without query parameters. */
     public Operation(String method, String path, Class<Q> request, Class<A> answer, boolean isLong, String summary) {
-        this(method, path, request, answer, isLong, summary, Map.of());
+        this(
+                method,
+                path,
+                request,
+                answer,
+                isLong,
+                summary,
+                Map.of(),
+                isWrite(method),
+                isWrite(method),
+                isWrite(method) ? GcHold.REQUEST : GcHold.NONE,
+                Role.ADMINISTRATOR);
     }
 
     private static boolean isWrite(String method) {

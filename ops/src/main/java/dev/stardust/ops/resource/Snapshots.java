@@ -120,49 +120,6 @@ public final class Snapshots {
         public Snapshot {
             notes = notes == null ? List.of() : List.copyOf(notes);
         }
-
-        /** A snapshot without persistent memory or the amount of copied memory. */
-        public Snapshot(
-                String name,
-                String vm,
-                String made,
-                String message,
-                String parent,
-                int memoryMib,
-                long ownBytes,
-                long pausedUs,
-                String part,
-                String vmId,
-                List<String> notes) {
-            this(name, vm, made, message, parent, memoryMib, ownBytes, pausedUs, part, vmId, notes, null, null);
-        }
-
-        /** A snapshot without notes. */
-        public Snapshot(
-                String name,
-                String vm,
-                String made,
-                String message,
-                String parent,
-                int memoryMib,
-                long ownBytes,
-                long pausedUs,
-                String part) {
-            this(name, vm, made, message, parent, memoryMib, ownBytes, pausedUs, part, null, List.of());
-        }
-
-        /** A snapshot that includes disks. */
-        public Snapshot(
-                String name,
-                String vm,
-                String made,
-                String message,
-                String parent,
-                int memoryMib,
-                long ownBytes,
-                long pausedUs) {
-            this(name, vm, made, message, parent, memoryMib, ownBytes, pausedUs, null);
-        }
     }
 
     /**
@@ -175,12 +132,7 @@ public final class Snapshots {
             @JsonUnwrapped Snapshot snapshot,
             Vms.Made of,
             String state,
-            @DescribedAs(Vms.Device[].class) JsonNode devices) {
-        /** Creates the details without CPU and device state. */
-        public Inspected(Snapshot snapshot, Vms.Made of) {
-            this(snapshot, of, null, null);
-        }
-    }
+            @DescribedAs(Vms.Device[].class) JsonNode devices) {}
 
     /**
      * A request to create a snapshot of a VM.
@@ -202,12 +154,7 @@ public final class Snapshots {
             Integer level,
             String withMemory,
             Boolean includeDevices,
-            Boolean includeCpuState) {
-        /** A request for the default content of the type. */
-        public Create(String name, String message, boolean quiesce, String type, Integer level) {
-            this(name, message, quiesce, type, level, null, null, null);
-        }
-    }
+            Boolean includeCpuState) {}
 
     /**
      * A request to restore a VM to a snapshot.
@@ -233,19 +180,10 @@ public final class Snapshots {
      * @param note a remark on how the VM was restored, or missing
      */
     public record Restored(String vm, String snapshot, String kept, String booted, Boolean earlierVm, String note) {
-        /** A result without a remark. */
-        public Restored(String vm, String snapshot, String kept, String booted, Boolean earlierVm) {
-            this(vm, snapshot, kept, booted, earlierVm, null);
-        }
-
-        /** A VM that was restored from a snapshot of its own. */
-        public Restored(String vm, String snapshot, String kept, String booted) {
-            this(vm, snapshot, kept, booted, null);
-        }
 
         /** A VM that was restored without falling back to a reboot. */
         public Restored(String vm, String snapshot, String kept) {
-            this(vm, snapshot, kept, null);
+            this(vm, snapshot, kept, null, null, null);
         }
     }
 
@@ -265,11 +203,6 @@ public final class Snapshots {
             @DescribedAs(schema = "CloneNetworkSpec") JsonNode network) {
         public Clone {
             network = network == null || network.isNull() ? null : network;
-        }
-
-        /** A request for clones on the original's networks. */
-        public Clone(String of, List<String> names, String host) {
-            this(of, names, host, null);
         }
     }
 

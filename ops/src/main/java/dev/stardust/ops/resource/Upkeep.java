@@ -101,12 +101,7 @@ public final class Upkeep {
             String text,
             String by,
             String vmId,
-            Boolean earlierVm) {
-        /** An event without a VM id. */
-        public Event(String time, String host, String kind, String name, String text, String by) {
-            this(time, host, kind, name, text, by, null, null);
-        }
-    }
+            Boolean earlierVm) {}
 
     /**
      * A readable explanation of a VM's placement and of its restart, failover and rebalancing behaviour.
@@ -133,11 +128,7 @@ public final class Upkeep {
      * @param moving the target host of each VM that was already moving; missing on nodes before 0.4
      */
     public record Balance(
-            boolean automatic, List<Shift> moves, Map<String, String> staying, Map<String, String> moving) {
-        public Balance(boolean automatic, List<Shift> moves, Map<String, String> staying) {
-            this(automatic, moves, staying, Map.of());
-        }
-    }
+            boolean automatic, List<Shift> moves, Map<String, String> staying, Map<String, String> moving) {}
 
     /**
      * One migration of a rebalancing plan.
@@ -155,12 +146,7 @@ public final class Upkeep {
      */
     public record Freed(Map<String, Long> bytes, List<String> warnings) {
         public Freed {
-            warnings = warnings == null ? List.of() : warnings; // An older node omits them.
-        }
-
-        /** Creates a result without warnings. */
-        public Freed(Map<String, Long> bytes) {
-            this(bytes, List.of());
+            warnings = warnings == null ? List.of() : warnings;
         }
     }
 
@@ -194,7 +180,6 @@ public final class Upkeep {
             List<String> lost,
             String problem,
             List<String> mismatches) {
-        /** Older nodes compare no replicated disks. */
         public HostCheck {
             mismatches = mismatches == null ? List.of() : mismatches;
         }

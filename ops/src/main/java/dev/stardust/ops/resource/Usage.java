@@ -56,9 +56,5 @@ public final class Usage {
      * @param writableBytes its writable layers, which hold the writes that are not deduplicated
      * @param layerBytes its uncompressed copies of image layers, which guests map and containers mount
      */
-    public record HostSpace(String host, long chunkBytes, long writableBytes, long layerBytes) {
-        public HostSpace(String host, long chunkBytes, long writableBytes) {
-            this(host, chunkBytes, writableBytes, 0);
-        }
-    }
+    public record HostSpace(String host, long chunkBytes, long writableBytes, long layerBytes) {}
 }

@@ -128,132 +128,7 @@ public final class Vms {
             String restart,
             Integer restarts,
             String operation,
-            String address) {
-        /** Creates a VM that is not on the cluster network. */
-        public Vm(
-                String name,
-                Long uptimeMs,
-                String worker,
-                Long workerPid,
-                String hypervisor,
-                Boolean ready,
-                String health,
-                Integer exitCode,
-                String state,
-                String reason,
-                String host,
-                String hostId,
-                long epoch,
-                int memoryMib,
-                String deployment,
-                Map<String, String> labels,
-                String restart,
-                Integer restarts,
-                String operation) {
-            this(
-                    name,
-                    uptimeMs,
-                    worker,
-                    workerPid,
-                    hypervisor,
-                    ready,
-                    health,
-                    exitCode,
-                    state,
-                    reason,
-                    host,
-                    hostId,
-                    epoch,
-                    memoryMib,
-                    deployment,
-                    labels,
-                    restart,
-                    restarts,
-                    operation,
-                    null);
-        }
-
-        /** Creates a VM without an operation in progress. */
-        public Vm(
-                String name,
-                Long uptimeMs,
-                String worker,
-                Long workerPid,
-                String hypervisor,
-                Boolean ready,
-                String health,
-                Integer exitCode,
-                String state,
-                String reason,
-                String host,
-                String hostId,
-                long epoch,
-                int memoryMib,
-                String deployment,
-                Map<String, String> labels,
-                String restart,
-                Integer restarts) {
-            this(
-                    name,
-                    uptimeMs,
-                    worker,
-                    workerPid,
-                    hypervisor,
-                    ready,
-                    health,
-                    exitCode,
-                    state,
-                    reason,
-                    host,
-                    hostId,
-                    epoch,
-                    memoryMib,
-                    deployment,
-                    labels,
-                    restart,
-                    restarts,
-                    null);
-        }
-
-        /** Creates a VM without a restart policy. */
-        public Vm(
-                String name,
-                Long uptimeMs,
-                String worker,
-                Long workerPid,
-                String hypervisor,
-                Boolean ready,
-                String health,
-                Integer exitCode,
-                String state,
-                String reason,
-                String host,
-                String hostId,
-                long epoch,
-                int memoryMib,
-                String deployment,
-                Map<String, String> labels) {
-            this(
-                    name,
-                    uptimeMs,
-                    worker,
-                    workerPid,
-                    hypervisor,
-                    ready,
-                    health,
-                    exitCode,
-                    state,
-                    reason,
-                    host,
-                    hostId,
-                    epoch,
-                    memoryMib,
-                    deployment,
-                    labels,
-                    null,
-                    null);
-        }
-    }
+            String address) {}
 
     /**
      * A VM's state and configuration, flattened into one JSON object.
@@ -289,93 +164,7 @@ public final class Vms {
             @JsonUnwrapped VmSettings settings,
             Boolean restartPending,
             Boolean guestAgent,
-            @JsonUnwrapped Networks.Membership membership) {
-        /** Details of a VM without the guest agent. */
-        public Details(
-                Vm vm,
-                Made made,
-                Boolean remove,
-                String id,
-                Integer revision,
-                Boolean upToDate,
-                List<String> outdated,
-                Integer maxCpus,
-                Integer maxMemoryMib,
-                List<CpuSocket> sockets,
-                List<String> drift,
-                VmSettings settings,
-                Boolean restartPending,
-                Networks.Membership membership) {
-            this(
-                    vm,
-                    made,
-                    remove,
-                    id,
-                    revision,
-                    upToDate,
-                    outdated,
-                    maxCpus,
-                    maxMemoryMib,
-                    sockets,
-                    drift,
-                    settings,
-                    restartPending,
-                    null,
-                    membership);
-        }
-
-        /** Details without further settings. */
-        public Details(
-                Vm vm,
-                Made made,
-                Boolean remove,
-                String id,
-                Integer revision,
-                Boolean upToDate,
-                List<String> outdated,
-                Integer maxCpus,
-                Integer maxMemoryMib,
-                List<CpuSocket> sockets,
-                List<String> drift) {
-            this(
-                    vm,
-                    made,
-                    remove,
-                    id,
-                    revision,
-                    upToDate,
-                    outdated,
-                    maxCpus,
-                    maxMemoryMib,
-                    sockets,
-                    drift,
-                    null,
-                    null,
-                    null);
-        }
-
-        /** Details with the default hotplug limits. */
-        public Details(
-                Vm vm,
-                Made made,
-                Boolean remove,
-                String id,
-                Integer revision,
-                Boolean upToDate,
-                List<String> outdated) {
-            this(vm, made, remove, id, revision, upToDate, outdated, null, null, null, null);
-        }
-
-        /** Details without an id or a revision. */
-        public Details(Vm vm, Made made, Boolean remove) {
-            this(vm, made, remove, null, null, null, null);
-        }
-
-        /** Details of a VM that is not removed when it exits. */
-        public Details(Vm vm, Made made) {
-            this(vm, made, null);
-        }
-    }
+            @JsonUnwrapped Networks.Membership membership) {}
 
     /**
      * The configuration of a VM.
@@ -402,25 +191,7 @@ public final class Vms {
             List<Disk> disks,
             List<Mount> volumes,
             List<Port> ports,
-            Memories.Settings persistentMemory) {
-        /** The configuration of a VM without persistent memory. */
-        public Made(
-                String kernel,
-                String initrd,
-                String args,
-                String command,
-                Boolean tty,
-                Boolean stdin,
-                Integer stopTimeoutS,
-                int cpus,
-                String cpu,
-                String base,
-                List<Disk> disks,
-                List<Mount> volumes,
-                List<Port> ports) {
-            this(kernel, initrd, args, command, tty, stdin, stopTimeoutS, cpus, cpu, base, disks, volumes, ports, null);
-        }
-    }
+            Memories.Settings persistentMemory) {}
 
     /**
      * A host port that is forwarded to a port of a VM's guest.
@@ -455,12 +226,7 @@ public final class Vms {
             String serial,
             Integer limitMibs,
             Integer iops,
-            Boolean detached) {
-        /** An attached disk without a serial number or limits. */
-        public Disk(String image, String manifest, boolean readOnly) {
-            this(image, manifest, readOnly, null, null, null, null);
-        }
-    }
+            Boolean detached) {}
 
     /**
      * A volume or host directory that is mounted in a guest.
@@ -524,19 +290,10 @@ public final class Vms {
             Integer mibPerSecond,
             Boolean restart,
             Boolean postCopy) {
-        /** Creates a request without post-copy. */
-        public Migrate(String to, Integer maxDowntimeMs, Integer timeoutS, Integer mibPerSecond, Boolean restart) {
-            this(to, maxDowntimeMs, timeoutS, mibPerSecond, restart, null);
-        }
 
         /** Creates a request that restarts no VM. */
         public Migrate(String to, Integer maxDowntimeMs, Integer timeoutS, Integer mibPerSecond) {
-            this(to, maxDowntimeMs, timeoutS, mibPerSecond, null);
-        }
-
-        /** Creates a request with the default limits. */
-        public Migrate(String to) {
-            this(to, null, null, null);
+            this(to, maxDowntimeMs, timeoutS, mibPerSecond, null, null);
         }
     }
 
@@ -548,12 +305,7 @@ public final class Vms {
      * @param bytes the bytes that the round has sent so far; missing if they are not counted
      * @param pages the pages and disk blocks that these bytes stand for
      */
-    public record Going(int round, int percent, long leftMs, Long bytes, Long pages) {
-        /** Creates a progress without a count of bytes. */
-        public Going(int round, int percent, long leftMs) {
-            this(round, percent, leftMs, null, null);
-        }
-    }
+    public record Going(int round, int percent, long leftMs, Long bytes, Long pages) {}
 
     /**
      * The progress or result of a live migration.
@@ -563,7 +315,7 @@ public final class Vms {
      * @param estimateMs the estimated downtime for sending the data that the last round left
      * @param slowedPercent how much the guest is throttled because it writes faster than its data is sent
      * @param going the current round, if it is a long one
-     * @param outcome missing until a VM has moved, and from an older node
+     * @param outcome missing until a VM has moved
      */
     public record Migration(
             String vm,
@@ -590,39 +342,6 @@ public final class Vms {
                 int slowedPercent,
                 Going going) {
             this(vm, to, phase, totalMs, pausedUs, rounds, bytes, estimateMs, slowedPercent, going, null);
-        }
-
-        /** Creates the progress between two rounds. */
-        public Migration(
-                String vm,
-                String to,
-                String phase,
-                long totalMs,
-                long pausedUs,
-                List<Round> rounds,
-                long bytes,
-                long estimateMs,
-                int slowedPercent) {
-            this(vm, to, phase, totalMs, pausedUs, rounds, bytes, estimateMs, slowedPercent, null);
-        }
-
-        /** Creates the progress of a guest that is not throttled. */
-        public Migration(
-                String vm,
-                String to,
-                String phase,
-                long totalMs,
-                long pausedUs,
-                List<Round> rounds,
-                long bytes,
-                long estimateMs) {
-            this(vm, to, phase, totalMs, pausedUs, rounds, bytes, estimateMs, 0);
-        }
-
-        /** Creates the progress without a downtime estimate. */
-        public Migration(
-                String vm, String to, String phase, long totalMs, long pausedUs, List<Round> rounds, long bytes) {
-            this(vm, to, phase, totalMs, pausedUs, rounds, bytes, 0);
         }
     }
 

@@ -76,8 +76,8 @@ public final class Volumes {
      * A named volume, as the API lists it.
      *
      * @param vms the names of the VMs that use it
-     * @param durability {@code local} or {@code replicated}; missing from an older node
-     * @param copies the state of its replicas; missing from an older node
+     * @param durability {@code local} or {@code replicated}
+     * @param copies the state of its replicas
      * @param deployment the deployment that it was created for; missing if none is recorded
      * @param deploymentRemoved true if that deployment was removed, and no later one of its name has used the volume; else missing
      */
@@ -109,12 +109,7 @@ public final class Volumes {
      * @param durability {@code local}, the default, or {@code replicated} for every VM that writes to the volume
      */
     public record Create(
-            @Needed String name, String size, String host, @OneOf({"local", "replicated"}) String durability) {
-        /** A local volume. */
-        public Create(String name, String size, String host) {
-            this(name, size, host, null);
-        }
-    }
+            @Needed String name, String size, String host, @OneOf({"local", "replicated"}) String durability) {}
 
     /**
      * A volume snapshot: the contents of a volume at one point in time.
@@ -123,12 +118,7 @@ public final class Volumes {
      * @param manifest the id of the manifest that lists its chunks
      * @param earlierVolume true for a snapshot of a volume that has been removed; else missing
      */
-    public record Moment(String name, String made, long sizeBytes, String manifest, Boolean earlierVolume) {
-        /** The content of a volume that exists. */
-        public Moment(String name, String made, long sizeBytes, String manifest) {
-            this(name, made, sizeBytes, manifest, null);
-        }
-    }
+    public record Moment(String name, String made, long sizeBytes, String manifest, Boolean earlierVolume) {}
 
     /**
      * A request to create a volume snapshot.
@@ -174,12 +164,7 @@ public final class Volumes {
      * @param kept the snapshot that holds the previous contents, or missing
      * @param earlierVolume true if the snapshot belongs to a volume that has been removed; else missing
      */
-    public record WentBack(String name, String kept, Boolean earlierVolume) {
-        /** A volume that was not reset to the snapshot of a removed volume. */
-        public WentBack(String name, String kept) {
-            this(name, kept, null);
-        }
-    }
+    public record WentBack(String name, String kept, Boolean earlierVolume) {}
 
     /** A request to grow a volume to a size such as 2GiB. */
     public record Resize(@Needed String size) {}

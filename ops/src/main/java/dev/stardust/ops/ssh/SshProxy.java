@@ -87,15 +87,6 @@ public final class SshProxy {
     /**
      * Creates a proxy for one connection.
      *
-     * @param warnings receives the reason for each forwarded connection that fails
-     */
-    public SshProxy(AgentSessions agent, Consumer<String> warnings) {
-        this(agent, warnings, false);
-    }
-
-    /**
-     * Creates a proxy for one connection.
-     *
      * @param warningsVisible whether the user sees the warnings. They then include the reason for a disconnect
      */
     public SshProxy(AgentSessions agent, Consumer<String> warnings, boolean warningsVisible) {

@@ -160,10 +160,6 @@ public final class HostTiers implements AutoCloseable {
         return store.stats().indexBytes() + balancer.memoryBytes() + BucketTier.indexBytes();
     }
 
-    public SharedMaps maps() {
-        return maps;
-    }
-
     public MemoryTier memory() {
         return memory;
     }

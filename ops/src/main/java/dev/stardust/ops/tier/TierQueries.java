@@ -24,7 +24,7 @@ public final class TierQueries {
     /**
      * Has the tiers, the storage of a VM or an error.
      *
-     * @param freeBytes with the tiers, the space that is left for chunks on the host's disks; null from an older node
+     * @param freeBytes with the tiers, the space that is left for chunks on the host's disks
      */
     public record Response(List<Tiers.Tier> tiers, Tiers.VmStorage storage, String error, Long freeBytes)
             implements ClusterMessage {}

@@ -73,8 +73,4 @@ record VolumeCopies(Picture picture, Optional<RingSnapshot> ring, String name, V
                 due.away().isEmpty() ? "syncing" : "degraded",
                 "chunks on " + String.join(", ", behind) + " may lack a copy: see 'stardust cluster status'");
     }
-
-    private static String hosts(int count) {
-        return (count == 2 ? "two" : Integer.toString(count)) + " hosts";
-    }
 }

@@ -210,8 +210,8 @@ class SpecRightsTest {
         assertForbidden(() -> SpecRights.requireControl(caller, vm), reason);
         assertEquals("", WorkerGroups.of(vm, List.of(token(Role.OPERATOR, "own", ALL))));
         for (Executable copy : List.<Executable>of(
-                admit(caller, picture, Snapshots.CLONE, new Snapshots.Clone("own", List.of("own-2"), null)),
-                admit(caller, picture, Snapshots.CLONE, new Snapshots.Clone("saved", List.of("own-2"), null)),
+                admit(caller, picture, Snapshots.CLONE, new Snapshots.Clone("own", List.of("own-2"), null, null)),
+                admit(caller, picture, Snapshots.CLONE, new Snapshots.Clone("saved", List.of("own-2"), null, null)),
                 admit(caller, picture, Snapshots.RESTORE, new Snapshots.Restore("saved", false)),
                 admit(caller, picture, Snapshots.DIFF, new Snapshots.Compared(null)),
                 admit(caller, picture, Snapshots.DIFF, new Snapshots.Compared("saved")),
@@ -240,7 +240,7 @@ class SpecRightsTest {
     private static Picture pictureOf(ResolvedSpec vm) {
         SnapshotEntry.Builder snapshot = SnapshotEntry.builder().spec(vm).made("");
         List<Op> ops = List.of(
-                Kind.VMS.put(vm.name(), new VmEntry(vm, "", "", null, null)),
+                Kind.VMS.put(vm.name(), VmEntry.builder().spec(vm).build()),
                 Kind.BASES.put("own-base", BaseEntry.of(vm)),
                 Kind.SNAPSHOTS.put("saved", snapshot.build()),
                 Kind.SNAPSHOTS.put(

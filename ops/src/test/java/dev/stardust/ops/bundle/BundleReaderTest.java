@@ -35,8 +35,7 @@ class BundleReaderTest {
     private static Picture clusterAt(int level) {
         HostAddress address = HostAddress.ofPortBase("127.0.0.1", 7700);
         return Picture.EMPTY.with(List.of(
-                Kind.HOSTS.put(
-                        "a", new HostEntry("a", address, 4096, 2, List.of(Hypervisor.KVM), false, 2, true, level)),
+                Kind.HOSTS.put("a", new HostEntry("a", address, 4096, 2, List.of(Hypervisor.KVM), false, level)),
                 Kind.ALIVE.put("a", "boot")));
     }
 

@@ -49,7 +49,7 @@ class CopyNetworksTest {
     }
 
     private static SnapshotEntry snapshot(ResolvedSpec vm) {
-        return new SnapshotEntry(vm, "", null, null, 0, 0);
+        return SnapshotEntry.builder().spec(vm).made("").build();
     }
 
     private List<ResolvedSpec.Nic> copy(ResolvedSpec vm, String name, String fields) {
@@ -214,7 +214,7 @@ class CopyNetworksTest {
 
     @Test
     void aBundlesNameDoesNotJoinAnExistingNetwork() throws BundleException {
-        VmEntry member = new VmEntry(WEB, "", "", null, null);
+        VmEntry member = VmEntry.builder().spec(WEB).build();
         List<Op> ops =
                 new ArrayList<>(NetworkClaims.of(picture, List.of(member)).then());
         ops.addAll(List.of(Kind.VMS.put(WEB.name(), member), Kind.PLACEMENTS.put(WEB.name(), new Placement("h", 1))));

@@ -46,7 +46,9 @@ class OneOffVmTest {
                 .extras(SERVICE.extras())
                 .build();
         Picture picture = Picture.of(RegistryState.EMPTY)
-                .with(List.of(Kind.VMS.put("db", new VmEntry(deployed, "shop", "", null, null))));
+                .with(List.of(Kind.VMS.put(
+                        "db",
+                        VmEntry.builder().spec(deployed).deployment("shop").build())));
         Vms.Vm[] all = {new ObjectMapper().convertValue(Map.of("name", "db", "state", stateOfService), Vms.Vm.class)};
         VmSpec vm = new OneOffVm(
                         picture, "shop", null, new DeploymentSpec("shop", List.of(SERVICE)), SERVICE, SERVICE, true)

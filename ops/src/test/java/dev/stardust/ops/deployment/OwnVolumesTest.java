@@ -35,7 +35,7 @@ class OwnVolumesTest {
         for (String host : List.of("a", "b")) {
             HostAddress address = HostAddress.ofPortBase("127.0.0.1", 7700);
             picture = picture.with(List.of(
-                    Kind.HOSTS.put(host, new HostEntry(host, address, 4096, 2, null, false, 2, true, HostEntry.LEVEL)),
+                    Kind.HOSTS.put(host, new HostEntry(host, address, 4096, 2, null, false, HostEntry.LEVEL)),
                     Kind.ALIVE.put(host, "boot")));
         }
         VolumeEntry volume =

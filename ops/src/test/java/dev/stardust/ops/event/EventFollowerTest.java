@@ -64,7 +64,7 @@ class EventFollowerTest {
     }
 
     private void add(String host, long atMs, String name) {
-        hosts.get(host).add(new Happening(last(hosts.get(host)) + 1, atMs, "vm", name, "", ""));
+        hosts.get(host).add(new Happening(last(hosts.get(host)) + 1, atMs, "vm", name, "", "", null, null));
     }
 
     /** Returns the pending gaps and event names. Reconnects after every one, so each cursor is tested. */

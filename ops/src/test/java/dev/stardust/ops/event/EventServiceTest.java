@@ -12,6 +12,7 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
+import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.upgrade.OldValues;
 import java.util.List;
 import java.util.Set;
@@ -48,9 +49,15 @@ final class EventServiceTest {
 
     @Test
     void eventsOfEarlierVmsAreMarkedOnceTheNameIsReused() {
-        ResolvedSpec spec = new ResolvedSpec(
-                "web", 64, Cpus.ONE, Boot.TEST_GUEST, List.of(), null, null, null, null, null, false, null);
-        Op put = Kind.VMS.put("web", new VmEntry(spec.withId("new"), "", "", null, null));
+        ResolvedSpec spec = ResolvedSpec.builder()
+                .name("web")
+                .memoryMib(64)
+                .cpus(Cpus.ONE)
+                .boot(Boot.TEST_GUEST)
+                .disks(List.of())
+                .hypervisor(Hypervisor.AUTO)
+                .build();
+        Op put = Kind.VMS.put("web", VmEntry.builder().spec(spec.withId("new")).build());
         Picture picture = Picture.of(RegistryState.EMPTY
                 .apply(1, 1, new Txn("t", List.of(), List.of(put)))
                 .state());

@@ -33,7 +33,8 @@ class FoundVmsTest {
             .withVolumes(List.of(new VolumeMount("data", "/data", false, 16)));
     private static final Map<String, VmRecord> RECORDS = Map.of(
             "v",
-            VmRecord.incoming("v", SPEC, 3, new VmRecord.Arrival("m", "boot")).startedFor("m", 3));
+            VmRecord.incoming("v", SPEC, 3, new VmRecord.Arrival("m", "boot", null))
+                    .startedFor("m", 3));
     private static final List<Inventory.Step> DISCARDED = List.of(new Inventory.Step.Discard("v"));
 
     private static Picture placed(String host, long epoch, Op... more) {

@@ -16,6 +16,7 @@ import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.List;
 import java.util.Map;
@@ -23,8 +24,16 @@ import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 class InventoryReaderTest {
-    private static final ResolvedSpec SPEC = new ResolvedSpec(
-            "v", 64, Cpus.ONE, Boot.TEST_GUEST, List.of(), List.of(), Extras.NONE, null, null, null, false, null);
+    private static final ResolvedSpec SPEC = ResolvedSpec.builder()
+            .name("v")
+            .memoryMib(64)
+            .cpus(Cpus.ONE)
+            .boot(Boot.TEST_GUEST)
+            .disks(List.of())
+            .networks(List.of())
+            .extras(Extras.NONE)
+            .hypervisor(Hypervisor.AUTO)
+            .build();
     private static final ResolvedSpec WRITER =
             SPEC.withId("1").withVolumes(List.of(new VolumeMount("data", "/data", false, 16)));
     private static final Map<String, Placement> PLACED = Map.of("v", new Placement("a", 1));
@@ -65,7 +74,7 @@ class InventoryReaderTest {
 
     @Test
     void aRebootedTargetDeletesAVolumeOnlyIfItsMigrationDidNotCommit() {
-        VmRecord target = VmRecord.incoming("v", WRITER, 2, new VmRecord.Arrival("m", "boot"))
+        VmRecord target = VmRecord.incoming("v", WRITER, 2, new VmRecord.Arrival("m", "boot", null))
                 .startedFor("m", 2);
         assertEquals(Set.of("data"), deletedVolumes(target, 1, new MoveEntry("m", "a", "aborted")));
         assertEquals(Set.of(), deletedVolumes(target, 3, new MoveEntry("m", "a", "committed")));

@@ -22,6 +22,7 @@ import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Hypervisor;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -45,7 +46,8 @@ class DeparturesTest {
 
     @Test
     void rejectsRemovingAStandbyThatAloneHasTheLatestWrites() {
-        HostEntry host = new HostEntry("beta", HostAddress.ofPortBase("127.0.0.1", 7700), 1024, 2, null, false, 2);
+        HostEntry host =
+                new HostEntry("beta", HostAddress.ofPortBase("127.0.0.1", 7700), 1024, 2, null, false, HostEntry.LEVEL);
         List<Copy> copies = List.of(new Copy("1", "a", State.STALE), new Copy("2", "b", State.IN_SYNC));
         List<Op> ops = List.of(
                 Kind.HOSTS.put("a", host),
@@ -63,12 +65,29 @@ class DeparturesTest {
 
     @Test
     void rejectsRemovingAHostWhereAMigratingVmMayRun() {
-        ResolvedSpec spec = new ResolvedSpec(
-                "web", 64, Cpus.ONE, Boot.TEST_GUEST, List.of(), List.of(), Extras.NONE, null, null, null, false, "");
+        ResolvedSpec spec = ResolvedSpec.builder()
+                .name("web")
+                .memoryMib(64)
+                .cpus(Cpus.ONE)
+                .boot(Boot.TEST_GUEST)
+                .disks(List.of())
+                .networks(List.of())
+                .extras(Extras.NONE)
+                .spread("")
+                .hypervisor(Hypervisor.AUTO)
+                .build();
         List<Op> ops = List.of(
                 Kind.HOSTS.put(
-                        "b", new HostEntry("beta", HostAddress.ofPortBase("127.0.0.1", 7700), 1024, 2, null, false, 2)),
-                Kind.VMS.put("web", new VmEntry(spec, "", "", null, null)),
+                        "b",
+                        new HostEntry(
+                                "beta",
+                                HostAddress.ofPortBase("127.0.0.1", 7700),
+                                1024,
+                                2,
+                                null,
+                                false,
+                                HostEntry.LEVEL)),
+                Kind.VMS.put("web", VmEntry.builder().spec(spec).build()),
                 Kind.MIGRATIONS.put("web", new MoveEntry("m1", "b", "open")));
         Picture picture = Picture.of(
                 RegistryState.EMPTY.apply(1, 1, new Txn("all", List.of(), ops)).state());

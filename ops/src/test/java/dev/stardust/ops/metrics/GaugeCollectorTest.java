@@ -51,6 +51,6 @@ class GaugeCollectorTest {
     }
 
     private static VmView vm(String state, String health) {
-        return new VmView("vm", state, "", 1, 0, "", 0, "", new GuestView(true, health), null);
+        return new VmView("vm", state, "", 1, 0, "", 0, "", new GuestView(true, health), null, false, 0);
     }
 }

@@ -30,7 +30,7 @@ class MemberGaugesTest {
         for (String host : List.of("a", "b")) {
             HostAddress address = HostAddress.ofPortBase("127.0.0.1", 7700);
             picture = picture.with(List.of(
-                    Kind.HOSTS.put(host, new HostEntry(host, address, 1024, 2, null, false, 2)),
+                    Kind.HOSTS.put(host, new HostEntry(host, address, 1024, 2, null, false, HostEntry.LEVEL)),
                     Kind.ALIVE.put(host, "boot")));
         }
         Samples out = new Samples();

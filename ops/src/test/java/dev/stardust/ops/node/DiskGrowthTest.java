@@ -98,8 +98,16 @@ class DiskGrowthTest {
     @Test
     void snapshotsFromBeforeAGrowthAreRestoredAtTheLargerSize() throws Exception {
         String written = deployWithWrites("old");
-        await(node.ask(Snapshots.CREATE, new Snapshots.Create("disks", null, false, "disk", null), "vm", "old"));
-        await(node.ask(Snapshots.CREATE, new Snapshots.Create("whole", null, false, null, null), "vm", "old"));
+        await(node.ask(
+                Snapshots.CREATE,
+                new Snapshots.Create("disks", null, false, "disk", null, null, null, null),
+                "vm",
+                "old"));
+        await(node.ask(
+                Snapshots.CREATE,
+                new Snapshots.Create("whole", null, false, null, null, null, null, null),
+                "vm",
+                "old"));
         deploy(file("old", "", 2, 1));
         String grown = checksum("old", 3);
         assertNotEquals(written, grown);

@@ -128,7 +128,7 @@ class EmbeddedNodeTest {
         vm.putArray("disks").addObject().put("image", "disk");
         await(one.ask(Vms.RUN, vm));
         beatsAfter("one", 3);
-        Vms.Migration moved = await(one.ask(Vms.MIGRATE, new Vms.Migrate("two"), "vm", "busy"));
+        Vms.Migration moved = await(one.ask(Vms.MIGRATE, new Vms.Migrate("two", null, null, null), "vm", "busy"));
         assertTrue(moved.rounds().size() >= 2, moved::toString);
         List<Heartbeat> beats = beatsAfter("two", beats("two").size() + 4);
         for (int i = 0; i < beats.size(); i++) {
@@ -144,17 +144,11 @@ class EmbeddedNodeTest {
 
     @Test
     @Order(1)
-    void aProgramForTheOldOperationsStillWorks() throws Exception {
-        OperationsProgram.useCluster(one, two, folder);
-    }
-
-    @Test
-    @Order(1)
     void theNameOfAnInterruptedJoinIsListedAndCanBeFreed() throws Exception {
         HostNames names = new HostNames(one.catalog());
         await(names.reserve("early", "early-1"));
         assertEquals(List.of("early joining none "), incompleteHosts());
-        String why = refusal(two.ask(Nodes.ADMIT, new Nodes.Newcomer("early-2", "early", "127.0.0.1:1")));
+        String why = refusal(two.ask(Nodes.ADMIT, new Nodes.Newcomer("early-2", "early", "127.0.0.1:1", null)));
         assertTrue(why.contains("'stardust node rm early'"), why);
 
         await(two.ask(Nodes.REMOVE, null, "host", "early"));
@@ -233,7 +227,7 @@ class EmbeddedNodeTest {
     void aCloneDoesNotDescendFromALaterSnapshotWithTheNameOfItsSource() throws Exception {
         await(one.ask(Vms.RUN, vm("source", IDLE)));
         snapshot("source", "seed");
-        await(one.ask(Snapshots.CLONE, new Snapshots.Clone("seed", List.of("early", "late"), "one")));
+        await(one.ask(Snapshots.CLONE, new Snapshots.Clone("seed", List.of("early", "late"), "one", null)));
         assertEquals("seed", snapshot("early", "of-early").parent());
 
         await(one.ask(Snapshots.REMOVE, null, "snapshot", "seed"));
@@ -257,7 +251,7 @@ class EmbeddedNodeTest {
         assertNull(snapshot("undone", "after").parent());
         assertEquals("after", failoverSource("undone"));
 
-        await(one.ask(Volumes.CREATE, new Volumes.Create("data", "16MiB", "one")));
+        await(one.ask(Volumes.CREATE, new Volumes.Create("data", "16MiB", "one", null)));
         await(one.ask(Vms.STOP, null, "vm", "undone"));
         VmEntry vm = await(one.catalog().current()).vms().get("undone");
         write(Kind.VMS.put(
@@ -270,7 +264,7 @@ class EmbeddedNodeTest {
     @Test
     @Order(2)
     void clonesOfAVolumeSnapshotHaveItsContents() throws Exception {
-        await(one.ask(Volumes.CREATE, new Volumes.Create("master", "16MiB", "one")));
+        await(one.ask(Volumes.CREATE, new Volumes.Create("master", "16MiB", "one", null)));
         Volumes.Moment saved = await(one.ask(Volumes.SNAPSHOT, new Volumes.Keep("v1"), "volume", "master"));
         await(one.ask(Volumes.CLONE, new Volumes.Copies(List.of("copy-1", "copy-2"), "two"), "volume", saved.name()));
         for (String copy : List.of("copy-1", "copy-2")) {
@@ -291,7 +285,8 @@ class EmbeddedNodeTest {
     }
 
     private static Snapshots.Snapshot snapshot(String vm, String name) throws Exception {
-        return await(one.ask(Snapshots.CREATE, new Snapshots.Create(name, null, false, null, null), "vm", vm));
+        return await(one.ask(
+                Snapshots.CREATE, new Snapshots.Create(name, null, false, null, null, null, null, null), "vm", vm));
     }
 
     private static void removeVm(String vm) throws Exception {
@@ -308,7 +303,7 @@ class EmbeddedNodeTest {
                         id, address.raft(), one.service().member().identity().group(), folder.resolve(name)),
                 new Credentials(authority, address.host(), Instant::now));
         try (peer) {
-            await(one.ask(Nodes.ADMIT, new Nodes.Newcomer(id, name, address.raft())));
+            await(one.ask(Nodes.ADMIT, new Nodes.Newcomer(id, name, address.raft(), null)));
         }
         return address.host() + ":" + address.httpPort();
     }
@@ -349,7 +344,8 @@ class EmbeddedNodeTest {
                 idOf(two),
                 idOf(one),
                 one.catalog().now().placed("busy").epoch());
-        String why = refusal(one.service().member().leader().decide("migrating", replyTo -> new Move(live, replyTo)));
+        String why = refusal(
+                one.service().member().leader().decide("migrating", replyTo -> new Move(live, null, null, replyTo)));
         assertTrue(why.contains("only a running VM"), why);
         assertEquals(before, await(one.ask(Upkeep.EXPLAIN, null, "vm", "busy")).where());
     }

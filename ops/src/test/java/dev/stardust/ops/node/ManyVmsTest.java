@@ -17,6 +17,7 @@ import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Hypervisor;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -48,9 +49,17 @@ class ManyVmsTest {
     }
 
     private static VmEntry vm(String name) {
-        ResolvedSpec spec = new ResolvedSpec(
-                name, 1, Cpus.ONE, Boot.TEST_GUEST, List.of(), List.of(), Extras.NONE, null, null, null, false, null);
-        return new VmEntry(spec, "many", "", null, null);
+        ResolvedSpec spec = ResolvedSpec.builder()
+                .name(name)
+                .memoryMib(1)
+                .cpus(Cpus.ONE)
+                .boot(Boot.TEST_GUEST)
+                .disks(List.of())
+                .networks(List.of())
+                .extras(Extras.NONE)
+                .hypervisor(Hypervisor.AUTO)
+                .build();
+        return VmEntry.builder().spec(spec).deployment("many").build();
     }
 
     private static void place(Member member, int from) throws Exception {

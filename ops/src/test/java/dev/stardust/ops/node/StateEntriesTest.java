@@ -28,6 +28,7 @@ import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.VolumeMount;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -153,19 +154,17 @@ class StateEntriesTest {
 
     @Test
     void aRecoveryKeepsOnlyTheReadOnlyCopiesThatAVmUses() {
-        ResolvedSpec reader = new ResolvedSpec(
-                        "reader",
-                        64,
-                        Cpus.ONE,
-                        Boot.TEST_GUEST,
-                        List.of(),
-                        List.of(),
-                        Extras.NONE,
-                        null,
-                        null,
-                        null,
-                        false,
-                        "")
+        ResolvedSpec reader = ResolvedSpec.builder()
+                .name("reader")
+                .memoryMib(64)
+                .cpus(Cpus.ONE)
+                .boot(Boot.TEST_GUEST)
+                .disks(List.of())
+                .networks(List.of())
+                .extras(Extras.NONE)
+                .spread("")
+                .hypervisor(Hypervisor.AUTO)
+                .build()
                 .withVolumes(List.of(new VolumeMount("used", "/data", true, 64)));
         String copied = Kind.VOLUMES.write(new VolumeEntry("a", 64).withCopyOn("b"));
         StateEntries entries = new StateEntries(
@@ -175,7 +174,7 @@ class StateEntriesTest {
                         Kind.VOLUMES.key("unused"),
                         copied,
                         Kind.VMS.key("reader"),
-                        Kind.VMS.write(new VmEntry(reader, "", "", null, null)),
+                        Kind.VMS.write(VmEntry.builder().spec(reader).build()),
                         Kind.PLACEMENTS.key("reader"),
                         Kind.PLACEMENTS.write(new Placement("b", 2))),
                 7);
@@ -219,7 +218,7 @@ class StateEntriesTest {
 
     private static String host(String name) {
         return Kind.HOSTS.write(
-                new HostEntry(name, HostAddress.ofPortBase("127.0.0.1", 7700), 1024, 2, null, false, 2));
+                new HostEntry(name, HostAddress.ofPortBase("127.0.0.1", 7700), 1024, 2, null, false, HostEntry.LEVEL));
     }
 
     @Test

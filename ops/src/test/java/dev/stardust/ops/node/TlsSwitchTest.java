@@ -17,8 +17,8 @@ import org.junit.jupiter.api.Test;
 class TlsSwitchTest {
     @Test
     void onlyTheHostThatHasStartedASwitchContinuesIt() {
-        HostEntry host = new HostEntry(
-                "one", HostAddress.ofPortBase("127.0.0.1", 7700), 1024, 2, null, false, 2, true, HostEntry.LEVEL);
+        HostEntry host =
+                new HostEntry("one", HostAddress.ofPortBase("127.0.0.1", 7700), 1024, 2, null, false, HostEntry.LEVEL);
         List<Op> entries = List.of(Kind.HOSTS.put("first", host), Kind.SETTINGS.put(Kind.SECURED_BY, "first"));
         Picture picture = Picture.of(RegistryState.EMPTY
                 .apply(1, 1, new Txn("switch", List.of(), entries))

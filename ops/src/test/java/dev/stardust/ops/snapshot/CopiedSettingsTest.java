@@ -142,7 +142,7 @@ class CopiedSettingsTest {
             .deployment("shop")
             .host("alpha")
             .labels(Map.of("tier", "web"))
-            .snapshots(new SnapshotPolicy(600, 2, 3, 4, new Keeping(true, true, 5, null, true, null, null)))
+            .snapshots(new SnapshotPolicy(600, 2, 3, 4, new Keeping(true, true, 5, null, true, null, null, null)))
             .rules(Rules.builder()
                     .restart(Rules.Restart.ON_FAILURE)
                     .tries(3)
@@ -284,7 +284,8 @@ class CopiedSettingsTest {
     }
 
     private static SnapshotEntry snapshot() {
-        SnapshotEntry taken = new SnapshotEntry(SPEC, "", null, null, 0, 0).withPolicy(VmPolicy.of(VM));
+        SnapshotEntry taken =
+                SnapshotEntry.builder().spec(SPEC).made("").build().withPolicy(VmPolicy.of(VM));
         return Json.read(
                 Kind.SNAPSHOTS.write(taken.marked(SnapshotEntry.PROTECTED, true)
                         .ofRevision(1)
@@ -304,7 +305,7 @@ class CopiedSettingsTest {
         List<Op> ops = List.of(Kind.VMS.put("v", vm), Kind.PLACEMENTS.put("v", new Placement("a", 1)));
         Picture picture = Picture.of(
                 RegistryState.EMPTY.apply(1, 1, new Txn("r", List.of(), ops)).state());
-        VmView view = new VmView("v", "running", "", 1, 0, "", 0, "qemu/tcg", GuestView.NONE, null);
+        VmView view = new VmView("v", "running", "", 1, 0, "", 0, "qemu/tcg", GuestView.NONE, null, false, 0);
         return Api.JSON.valueToTree(VmViews.details(null, picture, "v", Map.of("v", view), null));
     }
 
@@ -336,7 +337,13 @@ class CopiedSettingsTest {
         reasons.putAll(NOT_IN_A_BUNDLE);
         assertDiffersOnlyIn(
                 reasons,
-                runFrom(new SnapshotEntry(opened.vm(), "", null, null, 0, 0).withPolicy(opened.policy()), Map.of()));
+                runFrom(
+                        SnapshotEntry.builder()
+                                .spec(opened.vm())
+                                .made("")
+                                .build()
+                                .withPolicy(opened.policy()),
+                        Map.of()));
     }
 
     @Test
@@ -367,13 +374,13 @@ class CopiedSettingsTest {
         assertEquals(5, copy.ruled().idleTimeoutS());
         assertEquals(Map.of("tier", "web", "copy", "yes"), copy.labels());
 
-        VmEntry removed = new VmEntry(SPEC, "", "", null, null).thatPasses();
+        VmEntry removed = VmEntry.builder().spec(SPEC).build().thatPasses();
         Rules rules = snapshot().inheritedBy(removed, field -> false).ruled();
         assertEquals("never", rules.restartWords());
         assertNull(rules.idleTimeoutS(), "a VM with a host directory cannot sleep");
 
         ResolvedSpec shared = RecordFields.changed(SPEC, "strict", ResolvedSpec.class);
-        assertTrue(runFrom(new SnapshotEntry(shared, "", null, null, 0, 0), Map.of("isolation", "strict"))
+        assertTrue(runFrom(SnapshotEntry.builder().spec(shared).made("").build(), Map.of("isolation", "strict"))
                 .spec()
                 .strict());
     }

@@ -35,8 +35,9 @@ class NetworkViewsTest {
     private static Picture picture() {
         String file =
                 "{name: shop, prefix: true, network: n, vms: [{name: web, count: 1, egress: none, ports: ['8080:80', '127.0.0.1:53:53/udp,mode=host']}]}";
-        VmEntry vm = new VmEntry(
-                ResolvedSpec.of(DeploymentSpec.parse("f", file).vms().get(0), Picture.EMPTY, null), "", "", null, null);
+        VmEntry vm = VmEntry.builder()
+                .spec(ResolvedSpec.of(DeploymentSpec.parse("f", file).vms().get(0), Picture.EMPTY, null))
+                .build();
         List<Op> ops =
                 new ArrayList<>(NetworkClaims.of(Picture.EMPTY, List.of(vm)).then());
         HostAddress address = HostAddress.ofPortBase("127.0.0.1", 7700);
@@ -44,7 +45,7 @@ class NetworkViewsTest {
                 Kind.VMS.put("shop-web-1", vm),
                 Kind.PLACEMENTS.put("shop-web-1", new Placement("h", 1)),
                 Kind.SERVING.put("shop-web-1", true),
-                Kind.HOSTS.put("h", new HostEntry("alpha", address, 1024, 2, null, false, 2, true, HostEntry.LEVEL)),
+                Kind.HOSTS.put("h", new HostEntry("alpha", address, 1024, 2, null, false, HostEntry.LEVEL)),
                 Kind.ALIVE.put("h", "boot"),
                 Kind.ROUTERS.put(
                         "h", new RouterEntry(0, "192.0.2.1", 7704, 1500, "key", null, List.of("8080"), false))));
@@ -53,7 +54,7 @@ class NetworkViewsTest {
     }
 
     private JsonNode inspect(NetworkRequest.Response refused) {
-        VmView view = new VmView("shop-web-1", "running", "", 1, 0, "", 0, "qemu/tcg", GuestView.NONE, null);
+        VmView view = new VmView("shop-web-1", "running", "", 1, 0, "", 0, "qemu/tcg", GuestView.NONE, null, false, 0);
         return Api.JSON.valueToTree(VmViews.details(null, picture, view.name(), Map.of(view.name(), view), refused));
     }
 

@@ -30,7 +30,9 @@ class VolumeCopiesTest {
     void addHosts() {
         for (String host : RING.members().keySet()) {
             write(Kind.HOSTS.put(
-                    host, new HostEntry(host, HostAddress.ofPortBase("127.0.0.1", 7700), 1024, 2, null, false, 2)));
+                    host,
+                    new HostEntry(
+                            host, HostAddress.ofPortBase("127.0.0.1", 7700), 1024, 2, null, false, HostEntry.LEVEL)));
             write(Kind.ALIVE.put(host, "boot"));
         }
     }
@@ -44,10 +46,10 @@ class VolumeCopiesTest {
     }
 
     @Test
-    void aReplicatedVolumeIsHealthyOnlyWhileAllChunksHaveTwoCopies() {
+    void aReplicaInTheChunkStoreIsDegradedWhileChunksLackCopies() {
         write(Kind.VOLUMES.put(
                 "data",
-                new VolumeEntry("b", 64, null, null, true)
+                new VolumeEntry("b", 64, null, null, true, null)
                         .movedTo("a")
                         .sized(128)
                         .filled(true)));
@@ -55,27 +57,13 @@ class VolumeCopiesTest {
         write(Kind.REPLICAS.put("data", ReplicaEntry.of("a", "00")));
         assertEquals("replicated syncing", shown());
         copied(Set.of(), "a", "b", "c");
-        assertEquals("replicated healthy", shown());
+        assertEquals("replicated syncing", shown());
         write(Kind.ALIVE.delete("c"));
         assertEquals("replicated degraded", shown());
         copied(Set.of("c"), "a", "b");
-        assertEquals("replicated healthy", shown());
+        assertEquals("replicated syncing", shown());
         write(Kind.ALIVE.delete("b"));
         copied(Set.of("b", "c"), "a");
-        assertEquals("replicated degraded", shown());
-
-        for (String host : RING.members().keySet()) {
-            write(Kind.HOSTS.put(
-                    host,
-                    new HostEntry(
-                            host,
-                            HostAddress.ofPortBase("127.0.0.1", 7700),
-                            1024,
-                            2,
-                            null,
-                            false,
-                            HostEntry.MIRROR_LEVEL)));
-        }
         assertEquals("replicated degraded", shown());
     }
 

@@ -50,48 +50,9 @@ public record DeployOptions(
     /** Options that neither prune VMs nor reset disks. */
     public static final DeployOptions CAREFUL = new DeployOptions(false, Set.of());
 
-    /** Options for all VMs of a file. */
-    public DeployOptions(
-            boolean prune,
-            Set<String> freshDisks,
-            boolean back,
-            Update update,
-            Revision revision,
-            String plan,
-            Set<String> scaled,
-            List<DiskResize> resizes,
-            Set<String> live) {
-        this(prune, freshDisks, back, update, revision, plan, scaled, resizes, live, null);
-    }
-
-    /** Options that restart every changed VM. */
-    public DeployOptions(
-            boolean prune,
-            Set<String> freshDisks,
-            boolean back,
-            Update update,
-            Revision revision,
-            String plan,
-            Set<String> scaled,
-            List<DiskResize> resizes) {
-        this(prune, freshDisks, back, update, revision, plan, scaled, resizes, Set.of());
-    }
-
-    /** Options that resize no disk. */
-    public DeployOptions(
-            boolean prune,
-            Set<String> freshDisks,
-            boolean back,
-            Update update,
-            Revision revision,
-            String plan,
-            Set<String> scaled) {
-        this(prune, freshDisks, back, update, revision, plan, scaled, List.of());
-    }
-
     /** Options without a revision or a rolling update. */
     public DeployOptions(boolean prune, Set<String> freshDisks, boolean back) {
-        this(prune, freshDisks, back, null, null, null, Set.of());
+        this(prune, freshDisks, back, null, null, null, Set.of(), List.of(), Set.of(), null);
     }
 
     /** Options for an ordinary deploy, as opposed to a restore. */
@@ -106,7 +67,7 @@ public record DeployOptions(
 
     public DeployOptions {
         freshDisks = new TreeSet<>(freshDisks);
-        scaled = scaled == null ? Set.of() : new TreeSet<>(scaled); // Older nodes do not send this field.
+        scaled = scaled == null ? Set.of() : new TreeSet<>(scaled);
         resizes = resizes == null ? List.of() : List.copyOf(resizes);
         live = live == null ? Set.of() : new TreeSet<>(live);
     }

@@ -118,15 +118,6 @@ final class DeploymentSteps {
     /** The index in the stages or, while stopping, in the stops. */
     private int stage;
 
-    DeploymentSteps(List<DeploymentPlan.Step> steps) {
-        this(steps, null);
-    }
-
-    /** @param update the rolling update settings; null to change all VMs at once */
-    DeploymentSteps(List<DeploymentPlan.Step> steps, Update update) {
-        this(steps, update, false, false, step -> false);
-    }
-
     /**
      * @param ordered whether the VMs follow their dependencies
      * @param first whether the deployment has no earlier revision to return to

@@ -46,15 +46,6 @@ public final class Leader {
     /** Null if the client does not notice a leader that goes down. */
     private final Catalog catalog;
 
-    /**
-     * Creates a client that looks up the leader for each request.
-     *
-     * @param leader returns the leader's host id, as far as this node knows it
-     */
-    public Leader(Supplier<Optional<String>> leader, Hosts hosts) {
-        this(leader, hosts, null);
-    }
-
     /** Creates a client whose requests fail as soon as the leader goes down. */
     public Leader(Supplier<Optional<String>> leader, Hosts hosts, Catalog catalog) {
         this.catalog = catalog;

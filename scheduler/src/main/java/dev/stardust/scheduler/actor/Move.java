@@ -57,16 +57,6 @@ public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.
     /** The source may have to wake the VM first. */
     private static final Duration BEGIN_TIMEOUT = Duration.ofSeconds(40);
 
-    /** Creates a request with the default options. */
-    public Move(Attempt attempt, String why, ActorRef<Scheduler.Decided> replyTo) {
-        this(attempt, why, null, replyTo);
-    }
-
-    /** Creates a user's request with the default options. */
-    public Move(Attempt attempt, ActorRef<Scheduler.Decided> replyTo) {
-        this(attempt, null, replyTo);
-    }
-
     @Override
     public WishPlan plan(Picture picture) {
         return planAt(picture, null);

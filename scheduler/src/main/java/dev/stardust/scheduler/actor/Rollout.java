@@ -59,7 +59,7 @@ final class Rollout {
     private final List<Step> steps;
     private final boolean stored;
 
-    /** Whether one transaction cannot write all VMs. While older nodes run, such a rollout is not stored, and writes unchanged VMs one by one. */
+    /** Whether one transaction cannot write all VMs. */
     private final boolean large;
 
     /** The stage that each VM reached under an earlier leader; null unless the rollout is resumed. */
@@ -234,7 +234,7 @@ final class Rollout {
                         .isEmpty();
     }
 
-    /** Whether a node of an older version has deployed another file or removed the deployment meanwhile. */
+    /** Whether the deployment has been removed, or has another revision. */
     boolean isObsolete(Picture now) {
         NavigableMap<Integer, Revision> history = Revision.all(now, deployment);
         return history.isEmpty() || history.lastKey() != entry.revision();

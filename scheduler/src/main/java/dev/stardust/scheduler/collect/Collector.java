@@ -78,11 +78,6 @@ public final class Collector implements AutoCloseable {
     private long nextEncryptionNs = System.nanoTime();
     private long quietSinceNs = System.nanoTime();
 
-    /** Starts watching the cluster state for removals. */
-    public Collector(Registry registry, Catalog catalog, Hosts hosts, EventLog events) {
-        this(registry, catalog, hosts, events, null, null);
-    }
-
     /** Creates a collector that also collects the cluster's buckets. */
     public Collector(
             Registry registry,

@@ -29,7 +29,7 @@ public final class ApplicationPlan {
 
     private ApplicationPlan() {}
 
-    /** Refuses a deploy that a held update, an older node or a missing health check would get wrong. */
+    /** Refuses a deploy that a held update or a missing health check would get wrong. */
     public static void requirePossible(Picture picture, String deployment, List<VmEntry> wanted) {
         if (RolloutEntry.held(picture, deployment).isPresent()) {
             throw new ClusterException(

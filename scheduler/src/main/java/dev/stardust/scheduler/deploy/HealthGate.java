@@ -24,10 +24,6 @@ public final class HealthGate {
     private final int earlierRestarts;
     private long healthySinceMs = NOT_YET;
 
-    public HealthGate(Update update, ResolvedSpec spec, long nowMs) {
-        this(update, spec, nowMs, 0);
-    }
-
     /** @param earlierRestarts the automatic restarts before a live change, which are no failure */
     public HealthGate(Update update, ResolvedSpec spec, long nowMs, int earlierRestarts) {
         this.earlierRestarts = earlierRestarts;

@@ -69,11 +69,6 @@ public final class Caretaker implements AutoCloseable {
     /** The VMs that did not belong here at the previous check, each with the time of its last state change. */
     private Map<String, Long> suspects = Map.of();
 
-    /** Starts reconciling immediately. */
-    public Caretaker(String host, Catalog catalog, HostDesk hosts, EventLog events) {
-        this(host, catalog, hosts, events, CompletableFuture::completedStage);
-    }
-
     /**
      * Starts reconciling immediately.
      *

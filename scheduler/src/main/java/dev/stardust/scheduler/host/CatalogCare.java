@@ -50,10 +50,6 @@ import java.util.function.Supplier;
  */
 public record CatalogCare(String host, Catalog catalog, Fence fence, EventLog events, BooleanSupplier shutsDown)
         implements Care {
-    /** Creates the policies of a host that is never shut down. */
-    public CatalogCare(String host, Catalog catalog, Fence fence, EventLog events) {
-        this(host, catalog, fence, events, () -> false);
-    }
 
     /** Returns the VM's entry if the VM is placed on this host or is migrating to it. */
     private Optional<VmEntry> entry(VmRecord vm) {

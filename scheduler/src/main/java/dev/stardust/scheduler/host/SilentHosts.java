@@ -67,7 +67,7 @@ public final class SilentHosts {
         }
     }
 
-    /** An older node neither reports promptly nor knows the entries. */
+    /** A node of 0.4 neither reports promptly nor knows the entries. */
     private List<Op> corrections(Picture picture, long leads) {
         boolean enabled = picture.allHaveLevel(HostEntry.SAFE_DEFAULTS_LEVEL);
         List<Op> ops = new ArrayList<>();

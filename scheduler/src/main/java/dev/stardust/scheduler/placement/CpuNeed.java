@@ -10,7 +10,7 @@ import dev.stardust.vm.catalog.VmEntry;
  * @param millicores its measured load, in thousandths of one CPU
  */
 public record CpuNeed(int vcpus, int millicores) {
-    static final CpuNeed NONE = new CpuNeed(0, 0);
+    public static final CpuNeed NONE = new CpuNeed(0, 0);
 
     static CpuNeed of(Picture picture, VmEntry vm) {
         return new CpuNeed(

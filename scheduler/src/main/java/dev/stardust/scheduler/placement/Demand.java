@@ -73,41 +73,6 @@ public record Demand(
         this(vm, mibOn, host, hypervisor, group, volumes, rules, liking, shunned, unfitOn, cpus, any -> true);
     }
 
-    /** Creates a demand that needs no vCPUs. */
-    public Demand(
-            String vm,
-            ToIntFunction<String> mibOn,
-            String host,
-            String hypervisor,
-            String group,
-            Set<String> volumes,
-            Rules rules,
-            Map<String, Double> liking,
-            Set<String> shunned,
-            Function<String, Optional<String>> unfitOn) {
-        this(vm, mibOn, host, hypervisor, group, volumes, rules, liking, shunned, unfitOn, CpuNeed.NONE);
-    }
-
-    /** Creates a demand that accepts any CPU. */
-    public Demand(
-            String vm,
-            ToIntFunction<String> mibOn,
-            String host,
-            String hypervisor,
-            String group,
-            Set<String> volumes,
-            Rules rules,
-            Map<String, Double> liking,
-            Set<String> shunned) {
-        this(vm, mibOn, host, hypervisor, group, volumes, rules, liking, shunned, any -> Optional.empty());
-    }
-
-    /** Creates a demand without placement rules. */
-    public Demand(
-            String vm, ToIntFunction<String> mibOn, String host, String hypervisor, String group, Set<String> volumes) {
-        this(vm, mibOn, host, hypervisor, group, volumes, Rules.NONE, Map.of(), Set.of());
-    }
-
     /** Returns the demand of a VM that may go to any host and takes its volumes with it. */
     public static Demand of(Picture picture, VmEntry vm, String hypervisor) {
         String name = vm.spec().name();

@@ -17,7 +17,7 @@ public record HostCpus(int count, int allowedVcpus, CpuNeed taken) {
     /** The capacity of one CPU. */
     public static final int MILLICORES = 1_000;
 
-    static final HostCpus UNKNOWN = new HostCpus(1, Integer.MAX_VALUE, CpuNeed.NONE);
+    public static final HostCpus UNKNOWN = new HostCpus(1, Integer.MAX_VALUE, CpuNeed.NONE);
 
     /** Above this load, VMs move away. */
     private static final double OVERLOADED = 0.8;

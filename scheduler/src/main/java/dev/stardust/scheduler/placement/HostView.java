@@ -69,67 +69,6 @@ public record HostView(
         return set instanceof PSet<String> same ? same : HashTreePSet.from(set);
     }
 
-    /** Creates a view of a host whose CPUs are unknown. */
-    public HostView(
-            String id,
-            String name,
-            HostState state,
-            int memoryMib,
-            int usedMib,
-            int vms,
-            List<String> hypervisors,
-            Map<String, Integer> groups,
-            Set<String> volumes,
-            boolean drained,
-            Map<String, String> labels,
-            boolean diskFull) {
-        this(
-                id,
-                name,
-                state,
-                memoryMib,
-                usedMib,
-                vms,
-                hypervisors,
-                groups,
-                volumes,
-                drained,
-                labels,
-                diskFull,
-                false,
-                HostCpus.UNKNOWN);
-    }
-
-    /** Creates a view of a host whose disk is not full. */
-    public HostView(
-            String id,
-            String name,
-            HostState state,
-            int memoryMib,
-            int usedMib,
-            int vms,
-            List<String> hypervisors,
-            Map<String, Integer> groups,
-            Set<String> volumes,
-            boolean drained,
-            Map<String, String> labels) {
-        this(id, name, state, memoryMib, usedMib, vms, hypervisors, groups, volumes, drained, labels, false);
-    }
-
-    /** Creates a view of a host without labels that is neither drained nor full. */
-    public HostView(
-            String id,
-            String name,
-            HostState state,
-            int memoryMib,
-            int usedMib,
-            int vms,
-            List<String> hypervisors,
-            Map<String, Integer> groups,
-            Set<String> volumes) {
-        this(id, name, state, memoryMib, usedMib, vms, hypervisors, groups, volumes, false, Map.of());
-    }
-
     /** Returns why the host takes no VMs at all, as a phrase that follows its name. */
     public Optional<String> closed() {
         if (state != HostState.ALIVE) {

@@ -45,10 +45,6 @@ public final class RebalancePlan {
      */
     public record Candidate(
             Demand demand, String host, long bytes, boolean movedRecently, ToLongFunction<String> bytesTo, int size) {
-        /** Creates a VM that costs the same on every target. */
-        public Candidate(Demand demand, String host, long bytes, boolean movedRecently) {
-            this(demand, host, bytes, movedRecently, any -> bytes, 1);
-        }
 
         long bytesTo(HostView target) {
             return bytesTo.applyAsLong(target.id());
@@ -56,7 +52,7 @@ public final class RebalancePlan {
 
         /** Creates a VM that may also move for load. */
         public Candidate(Demand demand, String host, long bytes) {
-            this(demand, host, bytes, false);
+            this(demand, host, bytes, false, any -> bytes, 1);
         }
     }
 

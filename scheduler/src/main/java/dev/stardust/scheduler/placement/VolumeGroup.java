@@ -50,7 +50,7 @@ public final class VolumeGroup {
         String name = vm.spec().name();
         return usedByOthers(picture, vm).flatMap(volume -> {
             List<String> group = MovePlan.sharingVolumes(picture, name);
-            // An older node would run the VMs that must stay stopped.
+            // A node of 0.4 would run the VMs that must stay stopped.
             if (!picture.allHaveLevel(HostEntry.SAFE_DEFAULTS_LEVEL)
                     || group.size() > MAX_VMS
                     || staysStopped(picture, name)

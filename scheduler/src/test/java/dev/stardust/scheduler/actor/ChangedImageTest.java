@@ -43,7 +43,12 @@ final class ChangedImageTest {
                 .workload(Workload.builder().command(List.of(command)).build())
                 .extras(cd == null ? Extras.NONE : Extras.NONE.withCd(cd))
                 .build();
-        return new VmEntry(spec, "d", "", "file", "command");
+        return VmEntry.builder()
+                .spec(spec)
+                .deployment("d")
+                .asked("file")
+                .command("command")
+                .build();
     }
 
     private static VmEntry vm(String image) {
@@ -53,7 +58,7 @@ final class ChangedImageTest {
     private static Picture running(VmEntry vm) {
         HostAddress address = HostAddress.ofPortBase("127.0.0.1", 7700);
         return Picture.EMPTY.with(List.of(
-                Kind.HOSTS.put("a", new HostEntry("a", address, 4096, 2, null, false, 2, true, HostEntry.LEVEL)),
+                Kind.HOSTS.put("a", new HostEntry("a", address, 4096, 2, null, false, HostEntry.LEVEL)),
                 Kind.ALIVE.put("a", "boot"),
                 Kind.VMS.put("v", vm),
                 Kind.PLACEMENTS.put("v", new Placement("a", 1))));

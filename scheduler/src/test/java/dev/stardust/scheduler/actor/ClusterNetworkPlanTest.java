@@ -55,7 +55,7 @@ class ClusterNetworkPlanTest {
 
     private void host(String name, int level, String networkProblem) {
         HostEntry entry =
-                new HostEntry(name, HostAddress.ofPortBase("127.0.0.1", 7700), 1 << 20, 2, null, false, 2, true, level);
+                new HostEntry(name, HostAddress.ofPortBase("127.0.0.1", 7700), 1 << 20, 2, null, false, level);
         ObjectNode stored = ((ObjectNode) Json.tree(entry)).put("networkProblem", networkProblem);
         write(Kind.HOSTS.put(name, Json.read(stored.toString(), HostEntry.class)), Kind.ALIVE.put(name, "boot"));
     }
@@ -71,7 +71,7 @@ class ClusterNetworkPlanTest {
                 spec.vms().stream()
                         .map(vm -> VmEntry.of(vm, ResolvedSpec.of(vm, Picture.EMPTY, null), spec.name(), ""))
                         .toList(),
-                new DeployOptions(false, Set.of(), false, null, revision, null, Set.of()));
+                new DeployOptions(false, Set.of(), false, null, revision, null, Set.of(), List.of(), Set.of(), null));
     }
 
     private void deploy(DeploymentPlan plan) {
@@ -131,18 +131,6 @@ class ClusterNetworkPlanTest {
                 .orElseThrow()
                 .contains("shop-web-1 also publishes port 8080"));
         assertEquals(Optional.empty(), NetworkClaims.portClash(picture(), "shop-web-2"));
-    }
-
-    @Test
-    void overridesAreRefusedWhileAnOlderNodeCouldDropThem() {
-        String plain = "{name: shop, vms: [{name: web, memory: 32MiB}]}";
-        host("a", HostEntry.BACKUP_LEVEL, null);
-
-        assertEquals(1, plan(plain, null).changes().size());
-        assertEquals(
-                ErrorCode.REFUSED,
-                assertThrows(ClusterException.class, () -> plan(plain, "staging"))
-                        .code());
     }
 
     private static ResolvedSpec resolved(String fields) {

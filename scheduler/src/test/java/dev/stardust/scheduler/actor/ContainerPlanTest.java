@@ -46,15 +46,7 @@ class ContainerPlanTest {
                 Kind.HOSTS.put(
                         "a",
                         new HostEntry(
-                                "a",
-                                HostAddress.ofPortBase("127.0.0.1", 7700),
-                                4096,
-                                2,
-                                null,
-                                true,
-                                2,
-                                true,
-                                HostEntry.LEVEL)),
+                                "a", HostAddress.ofPortBase("127.0.0.1", 7700), 4096, 2, null, true, HostEntry.LEVEL)),
                 Kind.ALIVE.put("a", "boot"),
                 Kind.IMAGES.put("built", new ImageEntry("01", 1 << 20, "", LAYERS, null, "02", null)),
                 Kind.IMAGES.put("uploaded", new ImageEntry("03", 1 << 20, "", LAYERS)),

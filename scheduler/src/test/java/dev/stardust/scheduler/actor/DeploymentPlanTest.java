@@ -51,24 +51,20 @@ final class DeploymentPlanTest {
     }
 
     private static VmEntry vm(String name, int memoryMib, Cpus cpus) {
-        return new VmEntry(
-                new ResolvedSpec(
-                        name,
-                        memoryMib,
-                        cpus,
-                        Boot.TEST_GUEST,
-                        List.of(),
-                        List.of(),
-                        Extras.NONE,
-                        null,
-                        null,
-                        null,
-                        false,
-                        "d/web"),
-                "d",
-                "",
-                null,
-                null);
+        return VmEntry.builder()
+                .spec(ResolvedSpec.builder()
+                        .name(name)
+                        .memoryMib(memoryMib)
+                        .cpus(cpus)
+                        .boot(Boot.TEST_GUEST)
+                        .disks(List.of())
+                        .networks(List.of())
+                        .extras(Extras.NONE)
+                        .spread("d/web")
+                        .hypervisor(Hypervisor.AUTO)
+                        .build())
+                .deployment("d")
+                .build();
     }
 
     private static DeploymentPlan plan(Picture picture, String deployment, List<VmEntry> vms) {
@@ -78,7 +74,8 @@ final class DeploymentPlanTest {
     private static Picture picture(RegistryState state, String... hosts) {
         List<Op> there = new ArrayList<>();
         for (String host : hosts) {
-            HostEntry entry = new HostEntry(host, HostAddress.ofPortBase("127.0.0.1", 7700), 1024, 2, null, false, 2);
+            HostEntry entry = new HostEntry(
+                    host, HostAddress.ofPortBase("127.0.0.1", 7700), 1024, 2, null, false, HostEntry.LEVEL);
             there.add(Kind.HOSTS.put(host, entry));
             there.add(Kind.ALIVE.put(host, "boot"));
         }
@@ -109,7 +106,7 @@ final class DeploymentPlanTest {
     private static RegistryState currentHost() {
         HostAddress address = HostAddress.ofPortBase("127.0.0.1", 7700);
         return with(
-                Kind.HOSTS.put("new", new HostEntry("new", address, 1024, 2, null, false, 2, true, HostEntry.LEVEL)),
+                Kind.HOSTS.put("new", new HostEntry("new", address, 1024, 2, null, false, HostEntry.LEVEL)),
                 Kind.ALIVE.put("new", "boot"));
     }
 
@@ -132,11 +129,6 @@ final class DeploymentPlanTest {
                 VmChange.Kind.SAME,
                 plan(deployed, "d", List.of(vm("x", 256))).changes().get(0).kind());
         assertEquals(firstVmId(first), firstVmId(plan(deployed, "d", List.of(vm("x", 512)))));
-    }
-
-    @Test
-    void aNewVmGetsNoIdWhileAnOlderNodeRuns() {
-        assertNull(firstVmId(plan(picture(currentHost(), "old"), "d", List.of(vm("x", 256)))));
     }
 
     private static RegistryState with(Op... ops) {
@@ -171,6 +163,12 @@ final class DeploymentPlanTest {
                 true,
                 1,
                 Map.of(Hypervisor.KVM, List.of("x86-64-v3")),
+                null,
+                null,
+                null,
+                null,
+                null,
+                null,
                 null);
         RegistryState state = with(Kind.HOSTS.put("old", old), Kind.ALIVE.put("old", "boot"));
         Picture picture = picture(state, "new");
@@ -208,12 +206,11 @@ final class DeploymentPlanTest {
 
     private static VmEntry withVolume(String name, String volume, int sizeMib) {
         VmEntry vm = vm(name, 64);
-        return new VmEntry(
-                vm.spec().withVolumes(List.of(new VolumeMount(volume, "/v", true, sizeMib))),
-                vm.deployment(),
-                vm.host(),
-                null,
-                null);
+        return VmEntry.builder()
+                .spec(vm.spec().withVolumes(List.of(new VolumeMount(volume, "/v", true, sizeMib))))
+                .deployment(vm.deployment())
+                .host(vm.host())
+                .build();
     }
 
     @Test
@@ -236,7 +233,14 @@ final class DeploymentPlanTest {
         String other = plan.changes().get(0).host().equals("a") ? "b" : "a";
         ClusterException elsewhere = assertThrows(
                 ClusterException.class,
-                () -> plan(after, "e", List.of(new VmEntry(there.spec(), "e", other, null, null))));
+                () -> plan(
+                        after,
+                        "e",
+                        List.of(VmEntry.builder()
+                                .spec(there.spec())
+                                .deployment("e")
+                                .host(other)
+                                .build())));
         assertTrue(elsewhere.getMessage().contains("does not have volume data"), elsewhere.getMessage());
         ClusterException size =
                 assertThrows(ClusterException.class, () -> plan(after, "e", List.of(withVolume("w", "data", 65))));
@@ -345,23 +349,23 @@ final class DeploymentPlanTest {
     }
 
     @Test
-    void refusesToChangeVmOnOlderHost() {
-        RegistryState state =
-                deployed(RegistryState.EMPTY, plan(picture(RegistryState.EMPTY, "a"), "d", List.of(vm("x", 100))));
-        HostEntry older = new HostEntry("a", HostAddress.ofPortBase("127.0.0.1", 7700), 1024, 2, null, false, 1);
-        Txn entry = new Txn("hosts", List.of(), List.of(Kind.HOSTS.put("a", older), Kind.ALIVE.put("a", "boot")));
-        Picture picture = Picture.of(state.apply(TERM, state.index() + 1, entry).state());
-        assertEquals(List.of(VmChange.Kind.SAME), kinds(plan(picture, "d", List.of(vm("x", 100)))));
-        ClusterException e = assertThrows(ClusterException.class, () -> plan(picture, "d", List.of(vm("x", 200))));
-        assertEquals(ErrorCode.REFUSED, e.code());
-    }
-
-    @Test
     void aChangedImageIsRefusedUntilTheUserChooses() {
-        VmEntry before = new VmEntry(withDisk("x", "aa").spec(), "d", "", "words", null);
+        VmEntry before = VmEntry.builder()
+                .spec(withDisk("x", "aa").spec())
+                .deployment("d")
+                .asked("words")
+                .build();
         RegistryState state = deployed(currentHost(), plan(Picture.of(currentHost()), "d", List.of(before)));
-        VmEntry sameWords = new VmEntry(withDisk("x", "bb").spec(), "d", "", "words", null);
-        VmEntry otherWords = new VmEntry(withDisk("x", "bb").spec(), "d", "", "others", null);
+        VmEntry sameWords = VmEntry.builder()
+                .spec(withDisk("x", "bb").spec())
+                .deployment("d")
+                .asked("words")
+                .build();
+        VmEntry otherWords = VmEntry.builder()
+                .spec(withDisk("x", "bb").spec())
+                .deployment("d")
+                .asked("others")
+                .build();
         for (VmEntry wanted : List.of(sameWords, otherWords)) {
             String why = assertThrows(ClusterException.class, () -> plan(Picture.of(state), "d", List.of(wanted)))
                     .getMessage();
@@ -432,26 +436,23 @@ final class DeploymentPlanTest {
 
     private static VmEntry withDisk(String name, ResolvedSpec.Disk disk) {
         VmEntry vm = vm(name, 64);
-        return vm.with(new ResolvedSpec(
-                name,
-                64,
-                Cpus.ONE,
-                Boot.TEST_GUEST,
-                List.of(disk),
-                List.of(),
-                Extras.NONE,
-                null,
-                null,
-                null,
-                false,
-                null));
+        return vm.with(ResolvedSpec.builder()
+                .name(name)
+                .memoryMib(64)
+                .cpus(Cpus.ONE)
+                .boot(Boot.TEST_GUEST)
+                .disks(List.of(disk))
+                .networks(List.of())
+                .extras(Extras.NONE)
+                .hypervisor(Hypervisor.AUTO)
+                .build());
     }
 
     @Test
     void migrationReservesMemoryOnTarget() {
         RegistryState state =
                 deployed(RegistryState.EMPTY, plan(picture(RegistryState.EMPTY, "a"), "d", List.of(vm("x", 600))));
-        Move move = new Move(new Attempt("attempt", "x", "a", "b", 1), null);
+        Move move = new Move(new Attempt("attempt", "x", "a", "b", 1), null, null, null);
         Txn booked = txn("book", move.plan(picture(state, "a", "b")).change());
         RegistryState moving = state.apply(TERM, state.index() + 1, booked).state();
         ClusterException full =
@@ -478,7 +479,7 @@ final class DeploymentPlanTest {
                 plan(picture(RegistryState.EMPTY, "a", "b"), "d", List.of(vm("x", 600), vm("y", 600))));
         String from = picture(state, "a", "b").placements().get("x").host();
         String to = from.equals("a") ? "b" : "a";
-        Move move = new Move(new Attempt("attempt", "x", from, to, 1), null);
+        Move move = new Move(new Attempt("attempt", "x", from, to, 1), null, null, null);
         ClusterException full = assertThrows(ClusterException.class, () -> move.plan(picture(state, "a", "b")));
         assertEquals(
                 "host " + to + " has 421 MiB of memory free, but VM x needs 603 MiB: choose another target host",
@@ -548,8 +549,8 @@ final class DeploymentPlanTest {
         RegistryState state = RegistryState.EMPTY
                 .apply(TERM, 1, txn("first", plan(picture(RegistryState.EMPTY, "a"), "d", List.of(vms))))
                 .state();
-        HostEntry host = new HostEntry(
-                "a", HostAddress.ofPortBase("127.0.0.1", 7700), 1024, 2, null, false, 2, true, HostEntry.LEVEL);
+        HostEntry host =
+                new HostEntry("a", HostAddress.ofPortBase("127.0.0.1", 7700), 1024, 2, null, false, HostEntry.LEVEL);
         return state.apply(
                         TERM,
                         2,
@@ -560,8 +561,17 @@ final class DeploymentPlanTest {
     @Test
     void rollingUpdateWritesEachVmEntryOnlyInItsTurn() {
         RegistryState state = deployed(vm("x", 64), vm("y", 64));
-        DeployOptions rolling =
-                new DeployOptions(false, Set.of(), false, new Update(1, 0, 1, false, false), null, null, Set.of());
+        DeployOptions rolling = new DeployOptions(
+                false,
+                Set.of(),
+                false,
+                new Update(1, 0, 1, false, false),
+                null,
+                null,
+                Set.of(),
+                List.of(),
+                Set.of(),
+                null);
         DeploymentPlan plan = DeploymentPlan.of(Picture.of(state), "d", List.of(vm("x", 128), vm("y", 128)), rolling);
         state = state.apply(TERM, 3, txn("second", plan)).state();
         state = state.apply(
@@ -584,7 +594,8 @@ final class DeploymentPlanTest {
     @Test
     void scalingChangesNoVmAndLeavesOtherEntriesAlone() {
         Picture picture = Picture.of(deployed(vm("web-1", 64), vm("web-2", 64), vm("db", 64), vm("old", 64)));
-        DeployOptions scaling = new DeployOptions(true, Set.of(), false, null, null, null, Set.of("web"));
+        DeployOptions scaling =
+                new DeployOptions(true, Set.of(), false, null, null, null, Set.of("web"), List.of(), Set.of(), null);
         assertEquals(
                 List.of("db gone", "old gone", "web-1 same", "web-2 stop"),
                 DeploymentPlan.of(picture, "d", List.of(vm("web-1", 128), vm("db", 128)), scaling).changes().stream()

@@ -45,13 +45,18 @@ final class DeploymentStepsTest {
 
     @Test
     void startsNewVmsInParallelBeforeChangingExistingOnes() {
-        DeploymentSteps steps = new DeploymentSteps(List.of(
-                step("same", VmChange.Kind.SAME),
-                step("n1", VmChange.Kind.NEW),
-                step("other", VmChange.Kind.RESTART),
-                step("n2", VmChange.Kind.NEW),
-                step("left", VmChange.Kind.GONE),
-                step("over", VmChange.Kind.STOP)));
+        DeploymentSteps steps = new DeploymentSteps(
+                List.of(
+                        step("same", VmChange.Kind.SAME),
+                        step("n1", VmChange.Kind.NEW),
+                        step("other", VmChange.Kind.RESTART),
+                        step("n2", VmChange.Kind.NEW),
+                        step("left", VmChange.Kind.GONE),
+                        step("over", VmChange.Kind.STOP)),
+                null,
+                false,
+                false,
+                step -> false);
         List<HostRequest> first = steps.begin();
         assertEquals(List.of("START n1", "START n2"), words(first));
         assertEquals(List.of(), steps.answered(first.get(0), done(first.get(0))));
@@ -67,8 +72,15 @@ final class DeploymentStepsTest {
 
     @Test
     void failedStartRemovesAllNewVmsAndKeepsExistingOnes() {
-        DeploymentSteps steps = new DeploymentSteps(List.of(
-                step("n1", VmChange.Kind.NEW), step("n2", VmChange.Kind.NEW), step("other", VmChange.Kind.RESTART)));
+        DeploymentSteps steps = new DeploymentSteps(
+                List.of(
+                        step("n1", VmChange.Kind.NEW),
+                        step("n2", VmChange.Kind.NEW),
+                        step("other", VmChange.Kind.RESTART)),
+                null,
+                false,
+                false,
+                step -> false);
         List<HostRequest> first = steps.begin();
         steps.answered(first.get(0), failed(first.get(0)));
         List<HostRequest> removals = steps.answered(first.get(1), done(first.get(1)));
@@ -85,13 +97,15 @@ final class DeploymentStepsTest {
 
     @Test
     void handlesLateResponseAndEmptyDeploy() {
-        DeploymentSteps steps = new DeploymentSteps(List.of(step("same", VmChange.Kind.SAME)));
+        DeploymentSteps steps =
+                new DeploymentSteps(List.of(step("same", VmChange.Kind.SAME)), null, false, false, step -> false);
         List<HostRequest> orders = steps.begin();
         assertEquals(List.of("RUN_AS same"), words(orders));
         allDone(steps, orders);
         assertEquals(List.of(), steps.answered(orders.get(0), failed(orders.get(0))));
         assertNull(steps.code());
-        DeploymentSteps none = new DeploymentSteps(List.of(step("left", VmChange.Kind.GONE)));
+        DeploymentSteps none =
+                new DeploymentSteps(List.of(step("left", VmChange.Kind.GONE)), null, false, false, step -> false);
         assertEquals(List.of(), none.begin());
         assertTrue(none.ended());
     }
@@ -103,7 +117,10 @@ final class DeploymentStepsTest {
                         step("b", VmChange.Kind.RESTART),
                         step("c", VmChange.Kind.RESTART),
                         step("over", VmChange.Kind.STOP)),
-                new Update(atOnce, 1, 10, rollback, false));
+                new Update(atOnce, 1, 10, rollback, false),
+                false,
+                false,
+                step -> false);
     }
 
     @Test

@@ -30,7 +30,6 @@ final class FakeHosts implements AutoCloseable {
 
     /** Returns a client whose messages for these hosts go to {@code receiver}, one at a time. */
     Hosts connect(Collection<String> ids, Consumer<Object> receiver) {
-        // Messages for a host of the first wire version pass through the interpreter, which can redirect them.
         String host = Json.write(Map.of("address", HostAddress.ofPortBase("127.0.0.1", 7700)));
         TestCluster directory = new TestCluster();
         ids.forEach(id -> directory.write(new Op.Put(HostDirectory.HOSTS + id, host), Kind.ALIVE.put(id, "boot")));
@@ -39,13 +38,12 @@ final class FakeHosts implements AutoCloseable {
             return Behaviors.same();
         }));
         ActorSystem<Void> typed = Adapter.toTyped(system);
-        return new Hosts(
-                () -> typed, new HostDirectory(new MemoryLeader(directory.state(), 1)), new Hosts.Interpreter() {
-                    @Override
-                    public <M> ActorRef<M> to(ActorSystem<?> sender, String name, ActorRef<M> there) {
-                        return actor.narrow();
-                    }
-                });
+        return new Hosts(() -> typed, new HostDirectory(new MemoryLeader(directory.state(), 1))) {
+            @Override
+            public <M> ActorRef<M> actor(String hostId, String name) {
+                return ids.contains(hostId) ? actor.narrow() : super.actor(hostId, name);
+            }
+        };
     }
 
     <M> ActorRef<M> spawn(Behavior<M> behavior) {
@@ -67,7 +65,7 @@ final class FakeHosts implements AutoCloseable {
     }
 
     static VmView running(String vm) {
-        return new VmView(vm, VmState.RUNNING.label(), "", 1, 0, "", 0, "", null, null);
+        return new VmView(vm, VmState.RUNNING.label(), "", 1, 0, "", 0, "", null, null, false, 0);
     }
 
     @Override

@@ -96,7 +96,7 @@ class LargeDeployTest {
         Hosts hosts = fake.connect(
                 hostIds, message -> receive(message, next.leaderTerm().isPresent()));
         scheduler = fake.spawn(Scheduler.create(catalog, hosts));
-        client = new Leader(() -> Optional.of(hostIds.get(0)), hosts);
+        client = new Leader(() -> Optional.of(hostIds.get(0)), hosts, null);
     }
 
     /** Waits until the leader has died, and starts the next one. */
@@ -159,7 +159,19 @@ class LargeDeployTest {
         Revision revision = Revision.of("d.yaml", text, Map.of(), "deploy", true, Set.of());
         restarts.set(0);
         return client.deploy(
-                        "d", vms, new DeployOptions(true, Set.of(), false, file.update(), revision, null, Set.of()))
+                        "d",
+                        vms,
+                        new DeployOptions(
+                                true,
+                                Set.of(),
+                                false,
+                                file.update(),
+                                revision,
+                                null,
+                                Set.of(),
+                                List.of(),
+                                Set.of(),
+                                null))
                 .toCompletableFuture();
     }
 
@@ -283,7 +295,8 @@ class LargeDeployTest {
                 .toList();
         Set<String> names = vms.stream().map(vm -> vm.spec().name()).collect(Collectors.toSet());
         Revision revision = Revision.of("d.yaml", "", Map.of(), "deploy", true, names);
-        DeployOptions options = new DeployOptions(true, names, false, null, revision, null, Set.of());
+        DeployOptions options =
+                new DeployOptions(true, names, false, null, revision, null, Set.of(), List.of(), Set.of(), null);
         String refusal = assertThrows(ClusterException.class, () -> DeploymentPlan.of(catalog.now(), "d", vms, options))
                 .getMessage();
         assertTrue(refusal.contains("Name fewer VMs with --fresh-disk"), refusal);
@@ -303,7 +316,8 @@ class LargeDeployTest {
                 "plan",
                 Set.of("v"),
                 List.of(new DiskResize("a", 1, "b", 2, "c")),
-                live);
+                live,
+                null);
         List<VmEntry> vms = List.of(TestCluster.entry("v", 8));
         List<Deploy> parts = DeployParts.split("d", vms, options).stream()
                 .map(part -> fake.overTheWire(part.apply(null)))

@@ -19,7 +19,6 @@ import dev.stardust.scheduler.move.ChosenMove.Mode;
 import dev.stardust.scheduler.move.MoveExecutor;
 import dev.stardust.scheduler.move.MoveStep;
 import dev.stardust.scheduler.placement.MovePlan;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.Placement;
@@ -304,13 +303,10 @@ class MoveExecutorTest {
     }
 
     @Test
-    void nothingIsStoredForOneStepOrBesideAnOlderNode() {
+    void nothingIsStoredForOneStep() {
         afterStep = () -> assertEquals(Map.of(), now().all(Kind.PENDING_MOVES));
         await(migrate("p", Mode.MIGRATE));
-        cluster = new FakeMoves(
-                HOSTS, start.host("b", 8, 4096, HostEntry.MOVES_LEVEL - 1).state(), 1);
-        await(migrate("x", Mode.MIGRATE));
-        assertEndedWithOnTarget("x", "y");
+        assertEndedWithOnTarget("p");
     }
 
     @Test

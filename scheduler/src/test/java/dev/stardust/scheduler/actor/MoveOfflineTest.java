@@ -1,6 +1,5 @@
 package dev.stardust.scheduler.actor;
 
-import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -40,6 +39,7 @@ import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.List;
 import java.util.Map;
@@ -50,19 +50,17 @@ import org.junit.jupiter.api.Test;
 
 /** The transactions of an offline move, in the orders in which its two hosts and other requests can apply them. */
 final class MoveOfflineTest {
-    private static final ResolvedSpec SPEC = new ResolvedSpec(
-                    "web",
-                    64,
-                    Cpus.ONE,
-                    Boot.TEST_GUEST,
-                    List.of(),
-                    List.of(),
-                    Extras.NONE,
-                    null,
-                    null,
-                    null,
-                    false,
-                    "")
+    private static final ResolvedSpec SPEC = ResolvedSpec.builder()
+            .name("web")
+            .memoryMib(64)
+            .cpus(Cpus.ONE)
+            .boot(Boot.TEST_GUEST)
+            .disks(List.of())
+            .networks(List.of())
+            .extras(Extras.NONE)
+            .spread("")
+            .hypervisor(Hypervisor.AUTO)
+            .build()
             .withVolumes(List.of(new VolumeMount("data", "/data", false, 64)));
 
     private RegistryState state = RegistryState.EMPTY;
@@ -71,7 +69,7 @@ final class MoveOfflineTest {
 
     private static Op host(String name) {
         HostAddress address = HostAddress.ofPortBase("127.0.0.1", 7700);
-        return Kind.HOSTS.put(name, new HostEntry(name, address, 1024, 2, null, false, 2, true, HostEntry.LEVEL));
+        return Kind.HOSTS.put(name, new HostEntry(name, address, 1024, 2, null, false, HostEntry.LEVEL));
     }
 
     private Picture now() {
@@ -99,7 +97,7 @@ final class MoveOfflineTest {
                 host("target"),
                 Kind.ALIVE.put("target", "boot"),
                 Kind.DRAINS.put("source", new DrainEntry(null)),
-                Kind.VMS.put("web", new VmEntry(SPEC, "", "", null, null)),
+                Kind.VMS.put("web", VmEntry.builder().spec(SPEC).build()),
                 Kind.PLACEMENTS.put("web", new Placement("source", 1)),
                 Kind.GUARDS.put("web", new GuardEntry(new Placement("source", 1), false)),
                 Kind.VOLUMES.put("data", new VolumeEntry("source", 64)),
@@ -109,9 +107,8 @@ final class MoveOfflineTest {
     }
 
     @Test
-    void reservationRefusesANewStartButNotOneInProgress() {
+    void reservationRefusesANewStart() {
         assertThrows(ClusterException.class, () -> now().requireNotRelocating("web"));
-        assertDoesNotThrow(() -> OfflineMove.requireStartMayContinue(now(), "web"));
     }
 
     @Test
@@ -171,7 +168,9 @@ final class MoveOfflineTest {
 
     @Test
     void aVolumeThatAnotherVmHasTakenStays() {
-        write(Kind.VMS.put("db", new VmEntry(SPEC.toBuilder().name("db").build(), "", "", null, null)));
+        write(Kind.VMS.put(
+                "db",
+                VmEntry.builder().spec(SPEC.toBuilder().name("db").build()).build()));
         assertEquals(
                 ErrorCode.CONFLICT,
                 assertThrows(ClusterException.class, () -> move.commit(now())).code());
@@ -228,6 +227,8 @@ final class MoveOfflineTest {
         assertEquals(
                 "{\"host\":\"a\",\"sizeMib\":64,\"copyOn\":\"b\"}",
                 Kind.VOLUMES.write(new VolumeEntry("a", 64).withCopyOn("b")));
-        assertEquals("{\"epoch\":2,\"why\":\"\",\"woken\":true}", Kind.ARRIVALS.write(new ArrivalEntry(2, "", true)));
+        assertEquals(
+                "{\"epoch\":2,\"why\":\"\",\"woken\":true}",
+                Kind.ARRIVALS.write(new ArrivalEntry(2, "", true, null, null, null)));
     }
 }

@@ -19,6 +19,7 @@ import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.PersistentMemory;
 import java.util.List;
 import java.util.Map;
@@ -37,7 +38,9 @@ final class PersistentMemoryPlanTest {
         write(List.of(
                 Kind.HOSTS.put(
                         name,
-                        new HostEntry(name, address, 4096, 2, null, false, 2, true, level, Map.of(), null, system)),
+                        new HostEntry(
+                                name, address, 4096, 2, null, false, 2, true, level, Map.of(), null, system, null, null,
+                                null, null, null)),
                 Kind.ALIVE.put(name, "boot")));
     }
 
@@ -46,24 +49,19 @@ final class PersistentMemoryPlanTest {
         PersistentMemory memory =
                 maxMib == 0 ? null : new PersistentMemory(1, maxMib, maxMib - 1, false, 30, false, null);
         Extras extras = Extras.builder().persistentMemory(memory).build();
-        return new VmEntry(
-                new ResolvedSpec(
-                        "x",
-                        256,
-                        Cpus.ONE,
-                        Boot.TEST_GUEST,
-                        List.of(),
-                        List.of(),
-                        extras,
-                        null,
-                        null,
-                        null,
-                        false,
-                        null),
-                "d",
-                "",
-                null,
-                null);
+        return VmEntry.builder()
+                .spec(ResolvedSpec.builder()
+                        .name("x")
+                        .memoryMib(256)
+                        .cpus(Cpus.ONE)
+                        .boot(Boot.TEST_GUEST)
+                        .disks(List.of())
+                        .networks(List.of())
+                        .extras(extras)
+                        .hypervisor(Hypervisor.AUTO)
+                        .build())
+                .deployment("d")
+                .build();
     }
 
     private VmChange deploy(int maxMib) {
@@ -89,15 +87,6 @@ final class PersistentMemoryPlanTest {
     }
 
     @Test
-    void anOlderHostBlocksTheDeployAndIsNoTarget() {
-        host("a", HostEntry.LEVEL, null);
-        host("old", HostEntry.VM_TRACKING_LEVEL, null);
-        assertRefused(64, "host old runs an older");
-        assertTrue(Picture.of(state).unfit(vm(64), "old").isPresent());
-        assertTrue(Picture.of(state).unfit(vm(0), "old").isEmpty());
-    }
-
-    @Test
     void onlyLinuxHostsAreChosen() {
         host("a", HostEntry.LEVEL, "macos");
         assertRefused(64, "requires a Linux host");
@@ -107,9 +96,13 @@ final class PersistentMemoryPlanTest {
 
     @Test
     void anExistingVmNeedsAnId() {
-        host("a", HostEntry.HANDOVER_LEVEL, null);
-        deploy(0);
         host("a", HostEntry.LEVEL, null);
+        deploy(0);
+        VmEntry stored = Picture.of(state).vms().values().iterator().next();
+        Op withoutId =
+                Kind.VMS.put(stored.spec().name(), stored.with(stored.spec().withId(null)));
+        state = state.apply(state.revision() + 1, 1, new Txn("old", List.of(), List.of(withoutId)))
+                .state();
         assertRefused(64, "without the id");
     }
 

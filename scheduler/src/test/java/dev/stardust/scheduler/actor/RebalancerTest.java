@@ -32,12 +32,12 @@ class RebalancerTest {
 
     @Test
     void onlyAnAutomaticMoveKeepsAVmInPlaceForAnHour() {
-        Move move = new Move(new Attempt("m", "x", "a", "b", 1), "for a reason", null);
+        Move move = new Move(new Attempt("m", "x", "a", "b", 1), "for a reason", null, null);
         assertFalse(hasMovedRecently(move.plan(cluster.picture())));
         cluster.write(Kind.PLACEMENTS.put("x", new Placement("a", 1)), Kind.BOOKINGS.delete("x"));
         assertTrue(hasMovedRecently(new RebalanceMove(move).plan(cluster.picture())));
         long longAgoMs = System.currentTimeMillis() - TimeUnit.MINUTES.toMillis(61);
-        cluster.write(Kind.ARRIVALS.put("x", new ArrivalEntry(2, "", null, longAgoMs)));
+        cluster.write(Kind.ARRIVALS.put("x", new ArrivalEntry(2, "", null, longAgoMs, null, null)));
         assertFalse(Rebalancer.hasMovedRecently(cluster.picture(), "x"));
     }
 

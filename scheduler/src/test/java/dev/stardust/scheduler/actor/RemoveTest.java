@@ -34,9 +34,15 @@ final class RemoveTest {
                 .build();
         HostAddress address = HostAddress.ofPortBase("127.0.0.1", 7700);
         Picture picture = Picture.EMPTY.with(List.of(
-                Kind.HOSTS.put("a", new HostEntry("a", address, 4096, 2, null, false, 2, true, HostEntry.LEVEL)),
+                Kind.HOSTS.put("a", new HostEntry("a", address, 4096, 2, null, false, HostEntry.LEVEL)),
                 Kind.ALIVE.put("a", "boot"),
-                Kind.VMS.put("v", new VmEntry(spec, "", "", "file", "command")),
+                Kind.VMS.put(
+                        "v",
+                        VmEntry.builder()
+                                .spec(spec)
+                                .asked("file")
+                                .command("command")
+                                .build()),
                 Kind.PLACEMENTS.put("v", new Placement("a", 1))));
         List<Object> otherRequests = new CopyOnWriteArrayList<>();
         try (FakeHosts hosts = new FakeHosts()) {

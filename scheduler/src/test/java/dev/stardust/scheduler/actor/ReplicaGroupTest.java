@@ -44,8 +44,6 @@ final class ReplicaGroupTest {
                                     8,
                                     null,
                                     false,
-                                    2,
-                                    true,
                                     HostEntry.LEVEL)),
                     Kind.ALIVE.put("a", "boot"));
 
@@ -144,7 +142,17 @@ final class ReplicaGroupTest {
                 cluster.picture(),
                 "d",
                 wanted,
-                new DeployOptions(scales, Set.of(), false, spec.update(), revision, null, counts.keySet()));
+                new DeployOptions(
+                        scales,
+                        Set.of(),
+                        false,
+                        spec.update(),
+                        revision,
+                        null,
+                        counts.keySet(),
+                        List.of(),
+                        Set.of(),
+                        null));
         Rollout rollout = plan.rollout("id");
         commit(plan.change(rollout));
         rollout.steps().forEach(step -> commit(rollout.applyEntry(cluster.picture(), step)));

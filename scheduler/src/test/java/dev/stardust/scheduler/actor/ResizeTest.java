@@ -41,6 +41,7 @@ import dev.stardust.vm.hotplug.BootHardware;
 import dev.stardust.vm.network.PortForward;
 import dev.stardust.vm.spec.DeploymentSpec;
 import dev.stardust.vm.spec.FolderMount;
+import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.VmSpec;
 import dev.stardust.vm.spec.VolumeMount;
 import java.time.Instant;
@@ -80,8 +81,6 @@ final class ResizeTest {
                                 2,
                                 null,
                                 true,
-                                2,
-                                true,
                                 HostEntry.LEVEL)),
                 Kind.ALIVE.put(name, "boot"));
     }
@@ -112,26 +111,24 @@ final class ResizeTest {
     private DeploymentPlan beginDeploy(String fields, DiskResize... resizes) {
         String text = "{name: shop, vms: [{name: web, image: root, " + fields + "}]}";
         VmSpec said = DeploymentSpec.parse("shop.yaml", text).vms().get(0);
-        ResolvedSpec spec = new ResolvedSpec(
-                        "web",
-                        said.memoryMib(),
-                        said.cpus(),
-                        said.boot(),
-                        List.of(),
-                        List.of(),
-                        said.extras(),
-                        null,
-                        null,
-                        null,
-                        false,
-                        null)
+        ResolvedSpec spec = ResolvedSpec.builder()
+                .name("web")
+                .memoryMib(said.memoryMib())
+                .cpus(said.cpus())
+                .boot(said.boot())
+                .disks(List.of())
+                .networks(List.of())
+                .extras(said.extras())
+                .hypervisor(Hypervisor.AUTO)
+                .build()
                 .withSystem(List.of(new ResolvedSpec.Disk("root", false, null)), LINUX, null);
         Revision file = Revision.of("shop.yaml", text, Map.of(), "", false, Set.of());
         DeploymentPlan plan = DeploymentPlan.of(
                 picture(),
                 "shop",
                 List.of(VmEntry.of(said, spec, "shop", "")),
-                new DeployOptions(false, Set.of(), false, null, file, null, Set.of(), List.of(resizes), Set.of("web")));
+                new DeployOptions(
+                        false, Set.of(), false, null, file, null, Set.of(), List.of(resizes), Set.of("web"), null));
         commit(plan.change(plan.rollout("d")));
         return plan;
     }
@@ -166,7 +163,10 @@ final class ResizeTest {
     private SnapshotEntry snapshot() {
         ResolvedSpec saved =
                 vm().spec().saved(List.of(vm().spec().disks().get(0).savedAs("saved")), List.of(), "memory", "state");
-        SnapshotEntry snapshot = new SnapshotEntry(saved, Instant.EPOCH.toString(), null, null, 0, 0);
+        SnapshotEntry snapshot = SnapshotEntry.builder()
+                .spec(saved)
+                .made(Instant.EPOCH.toString())
+                .build();
         write(Kind.SNAPSHOTS.put("old", snapshot), Kind.VMS.put("web", vm().at("old")));
         return snapshot;
     }
@@ -193,7 +193,7 @@ final class ResizeTest {
         write(ClusterSetting.CPU_RATIO.set("0.5"));
         deploy(FAILS_OVER + ", cpus: 2, memory: 512MiB");
         Attempt toB = new Attempt("m", "web", "a", "b", picture().placed("web").epoch());
-        assertRefused("0 of the 1 vCPUs", () -> new Move(toB, null).plan(picture()));
+        assertRefused("0 of the 1 vCPUs", () -> new Move(toB, null, null, null).plan(picture()));
     }
 
     @Test
@@ -397,21 +397,29 @@ final class ResizeTest {
     }
 
     @Test
-    void anOlderHostTakesNoVmWithHotplugLimits() {
-        HostEntry old = new HostEntry("old", null, 1024, 2, null, true, 2, true, HostEntry.PERSISTENT_MEMORY_LEVEL);
-        assertTrue(old.unfitFor(vm().spec()).isEmpty());
-        assertTrue(old.unfitFor(SizeEdits.withLimits(vm().spec(), 4, 0)).isPresent());
-    }
-
-    @Test
     void aMacTakesASavedVmUnlessItHasHotplugLimits() {
-        HostEntry mac =
-                new HostEntry("mac", null, 1024, 2, null, false, 2, true, HostEntry.LEVEL, Map.of(), null, "macos");
-        HostEntry old = new HostEntry("old", null, 1024, 2, null, true, 2, true, HostEntry.PERSISTENT_MEMORY_LEVEL);
-        ResolvedSpec saved = BootHardware.assign(vm().spec(), true).toBuilder()
-                .memory("memory")
-                .build();
-        assertTrue(old.unfitFor(saved).orElseThrow().contains("without hotplug"));
+        HostEntry mac = new HostEntry(
+                "mac",
+                null,
+                1024,
+                2,
+                null,
+                false,
+                2,
+                true,
+                HostEntry.LEVEL,
+                Map.of(),
+                null,
+                "macos",
+                null,
+                null,
+                null,
+                null,
+                null);
+
+        ResolvedSpec saved =
+                BootHardware.assign(vm().spec()).toBuilder().memory("memory").build();
+
         assertTrue(mac.unfitFor(saved).isEmpty());
         assertTrue(mac.unfitFor(SizeEdits.withLimits(vm().spec(), 4, 0)).isPresent());
     }

@@ -28,13 +28,12 @@ import dev.stardust.vm.catalog.SpecChange;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.DeploymentSpec;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.SpecException;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
-import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -52,7 +51,7 @@ final class RolloutTest {
     private void addHost(String name, int level) {
         HostAddress address = HostAddress.ofPortBase("127.0.0.1", 7700);
         write(
-                Kind.HOSTS.put(name, new HostEntry(name, address, 4096, 2, null, false, 2, true, level)),
+                Kind.HOSTS.put(name, new HostEntry(name, address, 4096, 2, null, false, level)),
                 Kind.ALIVE.put(name, "boot"));
     }
 
@@ -85,19 +84,16 @@ final class RolloutTest {
         List<VmEntry> wanted = file.vms().stream()
                 .map(vm -> VmEntry.of(
                         vm,
-                        new ResolvedSpec(
-                                vm.name(),
-                                vm.memoryMib(),
-                                vm.cpus(),
-                                vm.boot(),
-                                List.of(new Disk("image", false, null)),
-                                List.of(),
-                                Extras.NONE,
-                                null,
-                                null,
-                                null,
-                                false,
-                                null),
+                        ResolvedSpec.builder()
+                                .name(vm.name())
+                                .memoryMib(vm.memoryMib())
+                                .cpus(vm.cpus())
+                                .boot(vm.boot())
+                                .disks(List.of(new Disk("image", false, null)))
+                                .networks(List.of())
+                                .extras(Extras.NONE)
+                                .hypervisor(Hypervisor.AUTO)
+                                .build(),
                         "d",
                         ""))
                 .toList();
@@ -106,7 +102,17 @@ final class RolloutTest {
                 now(),
                 "d",
                 wanted,
-                new DeployOptions(true, freshDisks, false, file.update(), revision, null, counts.keySet(), resizes));
+                new DeployOptions(
+                        true,
+                        freshDisks,
+                        false,
+                        file.update(),
+                        revision,
+                        null,
+                        counts.keySet(),
+                        resizes,
+                        Set.of(),
+                        null));
     }
 
     private List<String> changes(String text) throws SpecException {
@@ -194,7 +200,7 @@ final class RolloutTest {
 
         Rollout next = resumed();
         List<Step> reached = next.steps().stream().filter(next::wasReached).toList();
-        DeploymentSteps steps = new DeploymentSteps(next.steps(), next.update());
+        DeploymentSteps steps = new DeploymentSteps(next.steps(), next.update(), false, false, step -> false);
         assertEquals(
                 List.of("BACK v-1"), words(steps.resume(reached, next.failure().orElseThrow())));
         commit(next.revertEntry(now(), first.steps().get(0), true));
@@ -249,33 +255,7 @@ final class RolloutTest {
         Rollout next = resumed();
         assertEquals(
                 List.of("RUN_AS v-1", "RUN_AS v-2"),
-                words(new DeploymentSteps(next.steps(), null).resume(List.of(), null)));
-    }
-
-    @Test
-    void noRolloutIsStoredWhileAnOlderNodeRuns() throws Exception {
-        addHost("old", HostEntry.HANDOVER_LEVEL);
-        assertFalse(begin(file("update: {}", 1, 64)).isStored());
-        assertEquals(List.of(), state.under("rollout"));
-    }
-
-    @Test
-    void aDeploymentThatFillsATransactionStillScalesWhileAnOlderNodeRuns() throws Exception {
-        addHost("a", HostEntry.RESILIENCE_LEVEL - 1);
-        String labels = IntStream.range(0, 60)
-                .mapToObj(i -> "l" + i + ": " + "x".repeat(240))
-                .collect(Collectors.joining(", "));
-        String text = file("", 50, 8).replace("}]", ", labels: {" + labels + "}}]");
-        begin(text);
-        DeploymentPlan plan = plan(text, Map.of("v", 100));
-        Rollout rollout = plan.rollout("id");
-        assertFalse(rollout.isStored());
-        assertEquals(
-                50,
-                plan.change(rollout).then().stream()
-                        .filter(op -> op instanceof Op.Put put && put.key().startsWith("vms/"))
-                        .count());
-        assertEquals(50, rollout.steps().stream().filter(rollout::isDeferred).count());
+                words(new DeploymentSteps(next.steps(), null, false, false, step -> false).resume(List.of(), null)));
     }
 
     @Test
@@ -299,13 +279,10 @@ final class RolloutTest {
 
     private SnapshotEntry snapshot(String memory) {
         ResolvedSpec spec = vm("v-1").spec();
-        return new SnapshotEntry(
-                spec.saved(List.of(spec.disks().get(0).savedAs("content")), List.of(), memory, memory),
-                "",
-                null,
-                null,
-                0,
-                0);
+        return SnapshotEntry.builder()
+                .spec(spec.saved(List.of(spec.disks().get(0).savedAs("content")), List.of(), memory, memory))
+                .made("")
+                .build();
     }
 
     private void restore(SnapshotEntry snapshot) {
@@ -404,7 +381,10 @@ final class RolloutTest {
         complete(begin(file("update: {}", 1, 64)));
         Rollout rollout = begin(file("update: {}", 1, 128));
         List<Disk> disks = List.of(new Disk("content", false, null, "earlier image"));
-        failOver(new SnapshotEntry(vm("v-1").spec().saved(disks, List.of(), null, null), "", null, null, 0, 0));
+        failOver(SnapshotEntry.builder()
+                .spec(vm("v-1").spec().saved(disks, List.of(), null, null))
+                .made("")
+                .build());
         update(rollout, 0);
         assertEquals(disks, vm("v-1").spec().disks());
         assertEquals(128, vm("v-1").spec().memoryMib());
@@ -457,7 +437,8 @@ final class RolloutTest {
         ResolvedSpec saved = vm("v-1").spec().withSystem(List.of(new Disk("content", false, null)), null, null);
         write(Kind.VMS.put("v-1", vm("v-1").with(saved)));
         assertThrows(ClusterException.class, () -> changes(text));
-        write(Kind.SNAPSHOTS.put("s", new SnapshotEntry(saved, "", null, null, 0, 0)));
+        write(Kind.SNAPSHOTS.put(
+                "s", SnapshotEntry.builder().spec(saved).made("").build()));
         resizes = List.of(new DiskResize("content", 10, "image", 20, "larger"));
         assertEquals(List.of("restart[diskSize]"), changes(text));
         complete(begin(text));

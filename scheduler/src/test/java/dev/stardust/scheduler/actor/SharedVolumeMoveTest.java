@@ -35,6 +35,7 @@ import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.HashMap;
 import java.util.List;
@@ -70,22 +71,20 @@ final class SharedVolumeMoveTest {
     }
 
     private void addVm(String name, String vmState, boolean readOnly) {
-        ResolvedSpec spec = new ResolvedSpec(
-                        name,
-                        64,
-                        Cpus.ONE,
-                        Boot.TEST_GUEST,
-                        List.of(),
-                        List.of(),
-                        Extras.NONE,
-                        null,
-                        null,
-                        null,
-                        false,
-                        "")
+        ResolvedSpec spec = ResolvedSpec.builder()
+                .name(name)
+                .memoryMib(64)
+                .cpus(Cpus.ONE)
+                .boot(Boot.TEST_GUEST)
+                .disks(List.of())
+                .networks(List.of())
+                .extras(Extras.NONE)
+                .spread("")
+                .hypervisor(Hypervisor.AUTO)
+                .build()
                 .withVolumes(List.of(new VolumeMount("data", "/data", readOnly, 64)));
         write(
-                Kind.VMS.put(name, new VmEntry(spec, "", "", null, null)),
+                Kind.VMS.put(name, VmEntry.builder().spec(spec).build()),
                 Kind.PLACEMENTS.put(name, new Placement("source", 1)));
         views.put(name, new VmView(name, vmState, "", 1, 0, "", 0, "", null, null, false, 0));
     }
@@ -95,7 +94,7 @@ final class SharedVolumeMoveTest {
         for (String host : List.of("source", "target", "third")) {
             HostAddress address = HostAddress.ofPortBase("127.0.0.1", 7700);
             write(
-                    Kind.HOSTS.put(host, new HostEntry(host, address, 1024, 2, null, false, 2, true, HostEntry.LEVEL)),
+                    Kind.HOSTS.put(host, new HostEntry(host, address, 1024, 2, null, false, HostEntry.LEVEL)),
                     Kind.ALIVE.put(host, "boot"));
         }
         write(
@@ -117,7 +116,7 @@ final class SharedVolumeMoveTest {
     }
 
     private Change<?> reserveMigration(String vm) {
-        return new Move(new Attempt("attempt-" + vm, vm, "source", "target", 1), null)
+        return new Move(new Attempt("attempt-" + vm, vm, "source", "target", 1), null, null, null)
                 .plan(now())
                 .change();
     }

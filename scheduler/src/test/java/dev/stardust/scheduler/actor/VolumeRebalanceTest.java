@@ -34,7 +34,7 @@ class VolumeRebalanceTest {
     }
 
     private static VmEntry pinned(VmEntry vm) {
-        return new VmEntry(vm.spec(), "", "a", null, null);
+        return VmEntry.builder().spec(vm.spec()).host("a").build();
     }
 
     private Balance.Proposal propose() {
@@ -103,8 +103,11 @@ class VolumeRebalanceTest {
 
     @Test
     void aVmIsReportedWhileItsOldDisksKeepItFromItsPreferredHost() {
-        Rules prefersWest = new Rules(
-                Rules.Restart.ALWAYS, 0, Rules.Origin.IMAGE, false, 0, Map.of(), Map.of("zone", "west"), null, false);
+        Rules prefersWest = Rules.builder()
+                .restart(Rules.Restart.ALWAYS)
+                .from(Rules.Origin.IMAGE)
+                .prefer(Map.of("zone", "west"))
+                .build();
         cluster.zone("b", "west")
                 .vm(
                         TestCluster.mounting(TestCluster.entry("db", 100), "data", false)

@@ -10,6 +10,7 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.Update;
 import java.util.List;
 import java.util.Optional;
@@ -18,19 +19,17 @@ import org.junit.jupiter.api.Test;
 final class HealthGateTest {
     private final HealthGate gate = new HealthGate(
             new Update(1, 5, 20, true, false),
-            new ResolvedSpec(
-                    "vm",
-                    64,
-                    Cpus.ONE,
-                    Boot.TEST_GUEST,
-                    List.of(),
-                    List.of(),
-                    Extras.NONE,
-                    null,
-                    null,
-                    null,
-                    false,
-                    null),
+            ResolvedSpec.builder()
+                    .name("vm")
+                    .memoryMib(64)
+                    .cpus(Cpus.ONE)
+                    .boot(Boot.TEST_GUEST)
+                    .disks(List.of())
+                    .networks(List.of())
+                    .extras(Extras.NONE)
+                    .hypervisor(Hypervisor.AUTO)
+                    .build(),
+            0,
             0);
 
     private Optional<Boolean> verdict(VmState state, String health, int restarts, long atS) {

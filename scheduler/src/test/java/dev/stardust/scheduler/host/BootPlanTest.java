@@ -20,6 +20,7 @@ import dev.stardust.vm.catalog.VmRevision;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.List;
 import java.util.Optional;
@@ -27,23 +28,20 @@ import org.junit.jupiter.api.Test;
 
 final class BootPlanTest {
     private static ResolvedSpec spec(int memoryMib, String image) {
-        return new ResolvedSpec(
-                "v",
-                memoryMib,
-                Cpus.ONE,
-                Boot.TEST_GUEST,
-                List.of(new Disk(image, false, null)),
-                List.of(),
-                Extras.NONE,
-                null,
-                null,
-                null,
-                false,
-                null);
+        return ResolvedSpec.builder()
+                .name("v")
+                .memoryMib(memoryMib)
+                .cpus(Cpus.ONE)
+                .boot(Boot.TEST_GUEST)
+                .disks(List.of(new Disk(image, false, null)))
+                .networks(List.of())
+                .extras(Extras.NONE)
+                .hypervisor(Hypervisor.AUTO)
+                .build();
     }
 
     private static VmEntry member(ResolvedSpec spec) {
-        return new VmEntry(spec, "d", "", null, null).running(VmRevision.of(2));
+        return VmEntry.builder().spec(spec).deployment("d").build().running(VmRevision.of(2));
     }
 
     private static VmEntry changing(ResolvedSpec spec, boolean resets) {
@@ -61,8 +59,8 @@ final class BootPlanTest {
     void aRestoredVmResumesItsMemoryAndBootsTheCurrentRevisionNext() {
         ResolvedSpec old = spec(64, "image");
         ResolvedSpec saved = old.saved(List.of(old.disks().get(0).savedAs("content")), List.of(), "memory", "state");
-        VmEntry restored =
-                member(spec(128, "image")).back(new SnapshotEntry(saved, "", null, null, 0, 0).back("s"), "s");
+        VmEntry restored = member(spec(128, "image"))
+                .back(SnapshotEntry.builder().spec(saved).made("").build().back("s"), "s");
         assertEquals(Optional.empty(), boots(restored, restored.spec()));
 
         VmEntry next = boots(restored, restored.spec().booting()).orElseThrow();
@@ -93,7 +91,7 @@ final class BootPlanTest {
         assertEquals(640, restored.updated().spec().memoryMib());
         assertEquals(reservedMib(large), reservedMib(restored));
 
-        VmEntry standalone = new VmEntry(large.spec(), "", "", null, null).restoredAs(spec(128, "image"));
+        VmEntry standalone = VmEntry.builder().spec(large.spec()).build().restoredAs(spec(128, "image"));
         assertEquals(reservedMib(member(spec(128, "image"))), reservedMib(standalone));
     }
 

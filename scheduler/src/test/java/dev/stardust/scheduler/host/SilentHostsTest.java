@@ -38,7 +38,7 @@ class SilentHostsTest {
         for (String host : List.of("a", "b")) {
             HostAddress address = HostAddress.ofPortBase("127.0.0.1", 7700);
             commit(
-                    Kind.HOSTS.put(host, new HostEntry(host, address, 1024, 2, null, false, 2, true, level)),
+                    Kind.HOSTS.put(host, new HostEntry(host, address, 1024, 2, null, false, level)),
                     renewal(host),
                     new Op.Put(LeaseKeeper.aliveKey(host), "boot", LeaseKeeper.leaseOf(host)));
         }

@@ -37,12 +37,23 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 final class DrainPlanTest {
-    private static final ResolvedSpec SPEC = new ResolvedSpec(
-            "web", 64, Cpus.ONE, Boot.TEST_GUEST, List.of(), List.of(), Extras.NONE, null, null, null, false, "");
+    private static final ResolvedSpec SPEC = ResolvedSpec.builder()
+            .name("web")
+            .memoryMib(64)
+            .cpus(Cpus.ONE)
+            .boot(Boot.TEST_GUEST)
+            .disks(List.of())
+            .networks(List.of())
+            .extras(Extras.NONE)
+            .spread("")
+            .hypervisor(Hypervisor.AUTO)
+            .build();
 
     private static VmEntry restarting(Rules.Origin from) {
-        return new VmEntry(SPEC, "", "", null, null)
-                .under(new Rules(Rules.Restart.ALWAYS, 0, from, false, 0, Map.of(), Map.of(), null, false));
+        return VmEntry.builder()
+                .spec(SPEC)
+                .build()
+                .under(Rules.builder().restart(Rules.Restart.ALWAYS).from(from).build());
     }
 
     private static Picture picture(Op... changes) {
@@ -70,7 +81,7 @@ final class DrainPlanTest {
 
     private static Op host(String name, int memoryMib, int level) {
         HostAddress address = HostAddress.ofPortBase("127.0.0.1", 7700);
-        return Kind.HOSTS.put(name, new HostEntry(name, address, memoryMib, 2, null, false, 2, true, level));
+        return Kind.HOSTS.put(name, new HostEntry(name, address, memoryMib, 2, null, false, level));
     }
 
     private static VmView view(String vm, String state) {
@@ -81,10 +92,12 @@ final class DrainPlanTest {
         ResolvedSpec web = SPEC.withVolumes(List.of(new VolumeMount("data", "/data", true, 64)));
         return Stream.concat(
                         Stream.of(
-                                Kind.VMS.put("web", new VmEntry(web, "", "", null, null)),
+                                Kind.VMS.put("web", VmEntry.builder().spec(web).build()),
                                 Kind.VMS.put(
                                         "db",
-                                        new VmEntry(web.toBuilder().name("db").build(), "", "", null, null)),
+                                        VmEntry.builder()
+                                                .spec(web.toBuilder().name("db").build())
+                                                .build()),
                                 Kind.PLACEMENTS.put("db", new Placement("source", 1)),
                                 Kind.VOLUMES.put("data", new VolumeEntry("source", 64)),
                                 Kind.VOLUMES.put("spare", new VolumeEntry("source", 64))),
@@ -133,10 +146,14 @@ final class DrainPlanTest {
                 DeviceEdits.addNetwork(SPEC, new VmSpec.Network(null, null, 1500, 0, PortForward.parse("8080:80")));
         Picture picture = picture(
                 Kind.DRAINS.put("source", new DrainEntry(null)),
-                Kind.VMS.put("web", new VmEntry(web, "", "", null, null)),
+                Kind.VMS.put("web", VmEntry.builder().spec(web).build()),
                 host("large", 65536, HostEntry.LEVEL),
                 Kind.ALIVE.put("large", "boot"),
-                Kind.VMS.put("twin", new VmEntry(web.toBuilder().name("twin").build(), "", "", null, null)),
+                Kind.VMS.put(
+                        "twin",
+                        VmEntry.builder()
+                                .spec(web.toBuilder().name("twin").build())
+                                .build()),
                 Kind.PLACEMENTS.put("twin", new Placement("large", 1)));
         assertEquals(
                 "target",
@@ -162,7 +179,7 @@ final class DrainPlanTest {
     }
 
     @Test
-    void vmsThatShareAVolumeMoveTogetherAndRestartOnlyWithPermission() {
+    void vmsThatShareAVolumeMoveTogether() {
         Picture picture = picture(sharingAVolume());
         MovePlan stopped = plan(picture, new DrainEntry(null), "stopped", "ended")
                 .moveOf("web")
@@ -171,18 +188,7 @@ final class DrainPlanTest {
         assertEquals(List.of("data"), stopped.volumes());
         assertEquals(Set.of(), stopped.restarts());
 
-        Picture older = picture(sharingAVolume(host("target", 1024, HostEntry.OFFLINE_MOVE_LEVEL)));
-        DrainPlan refused = plan(older, new DrainEntry(null), "running", "stopped");
-        assertEquals(List.of(Fate.RESTS, Fate.STAYS), fates(refused));
-        refused.vms().forEach(step -> assertTrue(step.why().contains("To restart web on the target"), step.why()));
-
         DrainEntry allowed = new DrainEntry(null).allowingRestart();
-        assertEquals(
-                Set.of("web"),
-                plan(older, allowed, "running", "stopped")
-                        .moveOf("db")
-                        .orElseThrow()
-                        .restarts());
         assertEquals(List.of(Fate.BUSY, Fate.BUSY), fates(plan(picture, allowed, "starting", "stopped")));
     }
 
@@ -243,21 +249,14 @@ final class DrainPlanTest {
         assertEquals(MovePlan.Method.LIVE, method.apply(allowed));
         assertEquals(MovePlan.Method.LIVE, method.apply(allowed.withFailedMove("web", "disk full", Set.of("web"))));
         assertEquals(MovePlan.Method.OFFLINE, method.apply(allowed.restarting("web")));
-        Picture autoRemoved = picture(Kind.VMS.put("web", new VmEntry(SPEC, "", "", null, null).thatPasses()));
+        Picture autoRemoved =
+                picture(Kind.VMS.put("web", VmEntry.builder().spec(SPEC).build().thatPasses()));
         assertEquals(
                 MovePlan.Method.LIVE,
                 plan(autoRemoved, allowed.restarting("web"), "running", "gone")
                         .moveOf("web")
                         .orElseThrow()
                         .method());
-    }
-
-    @Test
-    void withAnOlderNodeAStoppedVmMovesOnlyIfItAwaitsRestartAndCanFailOver() {
-        Op older = host("source", 1024, HostEntry.DENSITY_LEVEL);
-        assertEquals(Fate.QUEUED, fateOfStoppedVm(true, older));
-        assertEquals(Fate.RESTS, fateOfStoppedVm(false, older));
-        assertEquals(Fate.RESTS, fateOfStoppedVm(true, older, Kind.VMS.put("web", restarting(Rules.Origin.HOST))));
     }
 
     @Test
@@ -276,15 +275,11 @@ final class DrainPlanTest {
         Map<String, String> failed = Map.of("web", "disk full");
 
         assertEquals(Fate.QUEUED, step.apply(new DrainEntry(null)).fate());
-        assertEquals(Fate.QUEUED, step.apply(new DrainEntry(2L, failed)).fate());
+        assertEquals(
+                Fate.QUEUED, step.apply(new DrainEntry(2L, failed, null, null)).fate());
         assertEquals(
                 new DrainPlan.Step("web", Fate.STUCK, "target", "its last move failed: disk full"),
-                step.apply(new DrainEntry(null, failed)));
-    }
-
-    @Test
-    void aStoppedVmStaysOnAnOlderNodeWhichCouldStartItDuringTheMove() {
-        assertEquals(Fate.RESTS, fateOfStoppedVm(true, host("source", 1024, HostEntry.HANDOVER_LEVEL)));
+                step.apply(new DrainEntry(null, failed, null, null)));
     }
 
     @Test

@@ -17,11 +17,11 @@ import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.Rules;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 final class FailoverPlanTest {
@@ -32,16 +32,27 @@ final class FailoverPlanTest {
      * migration's target.
      */
     private static String heir(Op... target) {
-        ResolvedSpec spec = new ResolvedSpec(
-                "web", 64, Cpus.ONE, Boot.TEST_GUEST, List.of(), List.of(), Extras.NONE, null, null, null, false, "");
-        Rules always =
-                new Rules(Rules.Restart.ALWAYS, 0, Rules.Origin.IMAGE, false, 0, Map.of(), Map.of(), null, false);
+        ResolvedSpec spec = ResolvedSpec.builder()
+                .name("web")
+                .memoryMib(64)
+                .cpus(Cpus.ONE)
+                .boot(Boot.TEST_GUEST)
+                .disks(List.of())
+                .networks(List.of())
+                .extras(Extras.NONE)
+                .spread("")
+                .hypervisor(Hypervisor.AUTO)
+                .build();
+        Rules always = Rules.builder()
+                .restart(Rules.Restart.ALWAYS)
+                .from(Rules.Origin.IMAGE)
+                .build();
         List<Op> ops = new ArrayList<>(List.of(
                 host("source"),
                 Kind.FENCED.put("source", true),
                 host("third"),
                 Kind.ALIVE.put("third", "boot"),
-                Kind.VMS.put("web", new VmEntry(spec, "", "", null, null, null, null, null, null, null, always)),
+                Kind.VMS.put("web", VmEntry.builder().spec(spec).rules(always).build()),
                 Kind.PLACEMENTS.put("web", PLACE),
                 Kind.GUARDS.put("web", new GuardEntry(PLACE, false)),
                 Kind.MIGRATIONS.put("web", new MoveEntry("m1", "target", "open"))));
@@ -53,7 +64,7 @@ final class FailoverPlanTest {
 
     private static Op host(String name) {
         HostAddress address = HostAddress.ofPortBase("127.0.0.1", 7700);
-        return Kind.HOSTS.put(name, new HostEntry(name, address, 1024, 2, null, false, 2, true, HostEntry.LEVEL));
+        return Kind.HOSTS.put(name, new HostEntry(name, address, 1024, 2, null, false, HostEntry.LEVEL));
     }
 
     @Test

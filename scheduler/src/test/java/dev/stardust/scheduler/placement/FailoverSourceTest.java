@@ -19,6 +19,7 @@ import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.Rules;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -27,11 +28,22 @@ import org.junit.jupiter.api.Test;
 
 final class FailoverSourceTest {
     private static final ResolvedSpec.Disk DISK = new ResolvedSpec.Disk("image", false, null);
-    private static final ResolvedSpec SPEC = new ResolvedSpec(
-            "web", 64, Cpus.ONE, Boot.TEST_GUEST, List.of(DISK), List.of(), Extras.NONE, null, null, null, false, "");
+    private static final ResolvedSpec SPEC = ResolvedSpec.builder()
+            .name("web")
+            .memoryMib(64)
+            .cpus(Cpus.ONE)
+            .boot(Boot.TEST_GUEST)
+            .disks(List.of(DISK))
+            .networks(List.of())
+            .extras(Extras.NONE)
+            .spread("")
+            .hypervisor(Hypervisor.AUTO)
+            .build();
 
     private static VmEntry vm(ResolvedSpec spec) {
-        return new VmEntry(spec, "", "", null, null)
+        return VmEntry.builder()
+                .spec(spec)
+                .build()
                 .under(Rules.builder()
                         .restart(Rules.Restart.ALWAYS)
                         .fromImage(true)
@@ -40,12 +52,15 @@ final class FailoverSourceTest {
 
     private static SnapshotEntry snapshot(String memory) {
         ResolvedSpec saved = SPEC.saved(List.of(DISK.savedAs("written")), List.of(), memory, memory);
-        return new SnapshotEntry(saved, Instant.EPOCH.toString(), null, null, 0, 0);
+        return SnapshotEntry.builder()
+                .spec(saved)
+                .made(Instant.EPOCH.toString())
+                .build();
     }
 
     private static Op host(String name) {
         HostAddress address = HostAddress.ofPortBase("127.0.0.1", 7700);
-        return Kind.HOSTS.put(name, new HostEntry(name, address, 1024, 2, null, false, 2, true, HostEntry.LEVEL));
+        return Kind.HOSTS.put(name, new HostEntry(name, address, 1024, 2, null, false, HostEntry.LEVEL));
     }
 
     /** Checks the text of {@code explain} and that of the event. */

@@ -49,7 +49,9 @@ class LoadPlanTest {
                                 Demand.leaving(picture, vm.getValue(), ""),
                                 picture.placed(vm.getKey()).host(),
                                 bytes,
-                                movedRecently.contains(vm.getKey())))
+                                movedRecently.contains(vm.getKey()),
+                                any -> bytes,
+                                1))
                         .toList();
         return RebalancePlan.of(HostView.of(picture), vms, 100, packs);
     }

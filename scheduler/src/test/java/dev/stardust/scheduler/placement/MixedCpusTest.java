@@ -81,7 +81,7 @@ final class MixedCpusTest {
     }
 
     private static VmEntry entry(ResolvedSpec spec) {
-        return new VmEntry(spec, "", "", null, null);
+        return VmEntry.builder().spec(spec).build();
     }
 
     private static Map<String, VmView> guest(String state, String features) {

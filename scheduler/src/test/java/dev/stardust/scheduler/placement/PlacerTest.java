@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
 import net.jqwik.api.ForAll;
@@ -29,19 +30,59 @@ final class PlacerTest {
                 0,
                 List.of("kvm"),
                 Map.of(),
-                Set.of());
+                Set.of(),
+                false,
+                Map.of(),
+                false,
+                false,
+                HostCpus.UNKNOWN);
     }
 
     private static Demand demand(String vm, int memoryMib) {
-        return new Demand(vm, host -> memoryMib, "", "", "web", Set.of());
+        return new Demand(
+                vm,
+                host -> memoryMib,
+                "",
+                "",
+                "web",
+                Set.of(),
+                Rules.NONE,
+                Map.of(),
+                Set.of(),
+                any -> Optional.empty(),
+                CpuNeed.NONE);
     }
 
     @Test
     void aVmGoesOnlyWhereItsHypervisorIs() {
         HostView kvm = host("a", true, 1000, 0);
-        HostView both =
-                new HostView("b", "node-b", HostState.ALIVE, 100, 50, 0, List.of("kvm", "qemu"), Map.of(), Set.of());
-        Demand demand = new Demand("x", host -> 10, "", "qemu", "", Set.of());
+        HostView both = new HostView(
+                "b",
+                "node-b",
+                HostState.ALIVE,
+                100,
+                50,
+                0,
+                List.of("kvm", "qemu"),
+                Map.of(),
+                Set.of(),
+                false,
+                Map.of(),
+                false,
+                false,
+                HostCpus.UNKNOWN);
+        Demand demand = new Demand(
+                "x",
+                host -> 10,
+                "",
+                "qemu",
+                "",
+                Set.of(),
+                Rules.NONE,
+                Map.of(),
+                Set.of(),
+                any -> Optional.empty(),
+                CpuNeed.NONE);
         assertEquals(List.of(new Decision.Placed(demand, "b")), Placer.place(List.of(kvm, both), List.of(demand)));
         Decision.Refused refused =
                 (Decision.Refused) Placer.place(List.of(kvm), List.of(demand)).get(0);
@@ -94,10 +135,34 @@ final class PlacerTest {
     @Test
     void aPinnedVmGoesToItsHostOrNowhere() {
         List<HostView> hosts = List.of(host("a", true, 4096, 0), host("b", true, 4096, 4000));
-        Demand pinned = new Demand("x", host -> 50, "node-b", "", "", Set.of());
+        Demand pinned = new Demand(
+                "x",
+                host -> 50,
+                "node-b",
+                "",
+                "",
+                Set.of(),
+                Rules.NONE,
+                Map.of(),
+                Set.of(),
+                any -> Optional.empty(),
+                CpuNeed.NONE);
         assertEquals(List.of(new Decision.Placed(pinned, "b")), Placer.place(hosts, List.of(pinned)));
         assertTrue(
-                Placer.place(hosts, List.of(new Demand("x", host -> 500, "node-b", "", "", Set.of())))
+                Placer.place(
+                                        hosts,
+                                        List.of(new Demand(
+                                                "x",
+                                                host -> 500,
+                                                "node-b",
+                                                "",
+                                                "",
+                                                Set.of(),
+                                                Rules.NONE,
+                                                Map.of(),
+                                                Set.of(),
+                                                any -> Optional.empty(),
+                                                CpuNeed.NONE)))
                                 .get(0)
                         instanceof Decision.Refused);
     }
@@ -143,7 +208,10 @@ final class PlacerTest {
                         Map.of(),
                         Set.of(),
                         false,
-                        Map.of("is", id)))
+                        Map.of("is", id),
+                        false,
+                        false,
+                        HostCpus.UNKNOWN))
                 .toList();
         List<Demand> demands = new ArrayList<>();
         for (String placement : placements) {
@@ -160,7 +228,9 @@ final class PlacerTest {
                     Set.of(),
                     rules,
                     Map.of(),
-                    Set.of()));
+                    Set.of(),
+                    any -> Optional.empty(),
+                    CpuNeed.NONE));
         }
         return Placer.place(hosts, demands).stream()
                 .map(one -> one instanceof Decision.Placed placed ? placed.hostId() : "none")

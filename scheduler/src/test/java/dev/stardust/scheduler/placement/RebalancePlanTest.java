@@ -8,6 +8,7 @@ import dev.stardust.vm.spec.Rules;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Random;
 import java.util.Set;
 import java.util.TreeMap;
@@ -27,7 +28,10 @@ final class RebalancePlanTest {
                 Map.of(),
                 Set.of(),
                 false,
-                Map.of("zone", zone));
+                Map.of("zone", zone),
+                false,
+                false,
+                HostCpus.UNKNOWN);
     }
 
     private static Demand vm(
@@ -39,9 +43,16 @@ final class RebalancePlanTest {
                 "",
                 group,
                 Set.of(),
-                new Rules(Rules.Restart.NEVER, 0, Rules.Origin.IMAGE, false, 0, require, prefer, null, false),
+                Rules.builder()
+                        .restart(Rules.Restart.NEVER)
+                        .from(Rules.Origin.IMAGE)
+                        .require(require)
+                        .prefer(prefer)
+                        .build(),
                 Map.of(),
-                Set.of());
+                Set.of(),
+                any -> Optional.empty(),
+                CpuNeed.NONE);
     }
 
     private static List<HostView> loaded(List<HostView> empty, Collection<RebalancePlan.Candidate> vms) {

@@ -22,6 +22,7 @@ import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.DiskLimit;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.Rules;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -44,8 +45,17 @@ final class ShutdownFailoverTest {
     private static ResolvedSpec spec(String name, boolean readOnly, String durability) {
         List<ResolvedSpec.Disk> disks = List.of(new ResolvedSpec.Disk(MANIFEST, readOnly, DiskLimit.NONE));
         Extras extras = Extras.builder().durability(durability).build();
-        return new ResolvedSpec(
-                name, 64, Cpus.ONE, Boot.TEST_GUEST, disks, List.of(), extras, null, null, null, false, "");
+        return ResolvedSpec.builder()
+                .name(name)
+                .memoryMib(64)
+                .cpus(Cpus.ONE)
+                .boot(Boot.TEST_GUEST)
+                .disks(disks)
+                .networks(List.of())
+                .extras(extras)
+                .spread("")
+                .hypervisor(Hypervisor.AUTO)
+                .build();
     }
 
     private static RegistryState state(Op... changes) {
@@ -57,7 +67,7 @@ final class ShutdownFailoverTest {
         Rules always =
                 Rules.builder().restart(Rules.Restart.ALWAYS).fromImage(true).build();
         for (ResolvedSpec vm : List.of(REPLICATED, spec("local", false, null), spec("read-only", true, null))) {
-            ops.add(Kind.VMS.put(vm.name(), new VmEntry(vm, "", "", null, null).under(always)));
+            ops.add(Kind.VMS.put(vm.name(), VmEntry.builder().spec(vm).build().under(always)));
             ops.add(Kind.PLACEMENTS.put(vm.name(), PLACE));
             ops.add(Kind.GUARDS.put(vm.name(), new GuardEntry(PLACE, false)));
         }
@@ -70,7 +80,7 @@ final class ShutdownFailoverTest {
 
     private static Op host(String name) {
         HostAddress address = HostAddress.ofPortBase("127.0.0.1", 7700);
-        return Kind.HOSTS.put(name, new HostEntry(name, address, 4096, 2, null, false, 2, true, HostEntry.LEVEL));
+        return Kind.HOSTS.put(name, new HostEntry(name, address, 4096, 2, null, false, HostEntry.LEVEL));
     }
 
     private static Set<String> failingOver(Op... changes) {

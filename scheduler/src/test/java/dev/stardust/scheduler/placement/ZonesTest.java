@@ -76,7 +76,7 @@ class ZonesTest {
 
     @Test
     void aDrainKeepsTheSpread() {
-        VmView view = new VmView("web-2", "running", "", 1, 0, "", 0, "", null, null);
+        VmView view = new VmView("web-2", "running", "", 1, 0, "", 0, "", null, null, false, 0);
         assertEquals(
                 "b2",
                 DrainPlan.of(withReplicaOnB1().picture(), "b1", Map.of("web-2", view), 0)

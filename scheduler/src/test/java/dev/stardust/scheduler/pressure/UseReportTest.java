@@ -45,7 +45,7 @@ class UseReportTest {
         MemoryMeter.Sample sample = usedMib == 0
                 ? MemoryMeter.Sample.NONE
                 : new MemoryMeter.Sample(usedMib << 20, Map.of("x", new VmMemory(usedMib << 20, 1 << 30)));
-        VmView view = new VmView("x", vmState.label(), "", 1, 0, "", 0, "", null, null);
+        VmView view = new VmView("x", vmState.label(), "", 1, 0, "", 0, "", null, null, false, 0);
         MemoryUseEntry entry = UseReport.of(cluster.picture(), "a", sample, Map.of("x", view), shortage, ageMs);
         cluster.write(Kind.MEMORY_USE.put("a", entry));
         return entry;
@@ -88,12 +88,11 @@ class UseReportTest {
     }
 
     @Test
-    void aMigrationNeedsTheMeasuredUseButTheFullSizeOnAnOlderHost() {
+    void aMigrationNeedsTheMeasuredUse() {
         cluster.host("b", 2, HOST_MIB, HostEntry.LEVEL);
-        cluster.host("old", 2, HOST_MIB, HostEntry.STORAGE_LEVEL);
+
         settledAt(300);
         assertEquals(300, Overcommit.needMib(cluster.picture(), vm("x"), "b"));
-        assertEquals(FULL_MIB, Overcommit.needMib(cluster.picture(), vm("x"), "old"));
     }
 
     @Test

@@ -6,13 +6,11 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.registry.Txn;
 import dev.stardust.scheduler.placement.FailoverPlan;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
@@ -40,25 +38,32 @@ final class SnapshotRetentionTest {
     private RegistryState state = RegistryState.EMPTY;
 
     private static ResolvedSpec spec(String id) {
-        return new ResolvedSpec(
-                        "web",
-                        64,
-                        Cpus.ONE,
-                        Boot.TEST_GUEST,
-                        List.of(),
-                        List.of(),
-                        Extras.NONE,
-                        null,
-                        "memory",
-                        "state",
-                        false,
-                        "")
+        return ResolvedSpec.builder()
+                .name("web")
+                .memoryMib(64)
+                .cpus(Cpus.ONE)
+                .boot(Boot.TEST_GUEST)
+                .disks(List.of())
+                .networks(List.of())
+                .extras(Extras.NONE)
+                .memory("memory")
+                .state("state")
+                .spread("")
+                .hypervisor(Hypervisor.AUTO)
+                .build()
                 .withId(id);
     }
 
     private static Op scheduled(int number, String vmId, String parent) {
         String made = Instant.ofEpochSecond(number).toString();
-        return Kind.SNAPSHOTS.put("web-" + number, new SnapshotEntry(spec(vmId), made, null, parent, 0, 0, true));
+        return Kind.SNAPSHOTS.put(
+                "web-" + number,
+                SnapshotEntry.builder()
+                        .spec(spec(vmId))
+                        .made(made)
+                        .parent(parent)
+                        .scheduled(true)
+                        .build());
     }
 
     private Picture apply(List<Op> ops) {
@@ -79,9 +84,13 @@ final class SnapshotRetentionTest {
     /** The VM keeps one scheduled snapshot, and was restored to web-3. An earlier VM left web-1. */
     @BeforeEach
     void aVmThatFailsOverFromAnOlderSnapshot() {
-        Rules rules =
-                new Rules(Rules.Restart.ALWAYS, 0, Rules.Origin.SNAPSHOT, false, 0, Map.of(), Map.of(), null, false);
-        VmEntry vm = new VmEntry(spec("present"), "", "", null, null)
+        Rules rules = Rules.builder()
+                .restart(Rules.Restart.ALWAYS)
+                .from(Rules.Origin.SNAPSHOT)
+                .build();
+        VmEntry vm = VmEntry.builder()
+                .spec(spec("present"))
+                .build()
                 .under(rules)
                 .scheduled(new SnapshotPolicy(60, 1, 0, 0, Keeping.WHOLE))
                 .at("web-3");
@@ -142,14 +151,6 @@ final class SnapshotRetentionTest {
     }
 
     @Test
-    void nothingIsProtectedWhileAnOlderNodeWouldIgnoreIt() {
-        HostAddress address = HostAddress.ofPortBase("127.0.0.1", 7700);
-        HostEntry older = new HostEntry("old", address, 1024, 2, null, false, 2, true, HostEntry.HANDOVER_LEVEL);
-        apply(List.of(Kind.HOSTS.put("old", older), Kind.ALIVE.put("old", "boot")));
-        assertRefused("upgrade it first", () -> SnapshotRetention.protect(picture(), "web-5", true));
-    }
-
-    @Test
     void aVmResumesTheSnapshotOfAnEarlierVmAsACopyAndKeepsItsId() {
         VmEntry vm = picture().vms().get("web");
         Map<String, SnapshotEntry> all = picture().all(Kind.SNAPSHOTS);
@@ -163,8 +164,18 @@ final class SnapshotRetentionTest {
     @Test
     void automaticSnapshotsOfOlderVersionsAreKnownByTheirMessage() {
         for (String message : List.of("left behind on beta", "before it went back to web-1")) {
-            assertTrue(new SnapshotEntry(spec(null), "", message, null, 0, 0).has(SnapshotEntry.AUTOMATIC));
-            assertFalse(new SnapshotEntry(spec("present"), "", message, null, 0, 0).has(SnapshotEntry.AUTOMATIC));
+            assertTrue(SnapshotEntry.builder()
+                    .spec(spec(null))
+                    .made("")
+                    .message(message)
+                    .build()
+                    .has(SnapshotEntry.AUTOMATIC));
+            assertFalse(SnapshotEntry.builder()
+                    .spec(spec("present"))
+                    .made("")
+                    .message(message)
+                    .build()
+                    .has(SnapshotEntry.AUTOMATIC));
         }
     }
 
@@ -184,6 +195,11 @@ final class SnapshotRetentionTest {
         ResolvedSpec saved = spec("present").saved(List.of(), List.of(), memory, "state");
         return Kind.SNAPSHOTS.put(
                 type,
-                new SnapshotEntry(saved, NOW.toString(), null, parent, 0, 0, null, new SnapshotEntry.Part(type, null)));
+                SnapshotEntry.builder()
+                        .spec(saved)
+                        .made(NOW.toString())
+                        .parent(parent)
+                        .part(new SnapshotEntry.Part(type, null))
+                        .build());
     }
 }

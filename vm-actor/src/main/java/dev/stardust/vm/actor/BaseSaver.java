@@ -19,11 +19,11 @@ public interface BaseSaver {
      * The result of a snapshot.
      *
      * @param entry the snapshot as a base entry for the cluster state; null on failure and if no memory was saved
-     * @param spec the VM's spec at the time of the snapshot; null on failure and from an older node
+     * @param spec the VM's spec at the time of the snapshot; null on failure
      * @param storedBytes bytes that were new to the chunk store
      * @param pausedUs how long the guest was paused, in microseconds
      * @param error the reason for a failure; empty on success
-     * @param copiedBytes the bytes of memory that were copied and hashed; null without memory and from an older node
+     * @param copiedBytes the bytes of memory that were copied and hashed; null without memory
      */
     record Saved(
             BaseEntry entry,

@@ -27,18 +27,13 @@ public record DeviceReports(List<DeviceReport> devices, String error) implements
         devices = List.copyOf(devices);
     }
 
-    /** Estimates how many bytes a migration would transfer: the memory that the guest has touched plus its disk writes. */
-    public long ownBytes() {
-        return memoryBytes() + diskBytes();
-    }
-
     /** Returns the memory that the guest has touched. */
     public long memoryBytes() {
         return gauge("guest.bytes").sum();
     }
 
     /**
-     * Returns the size of the writable layers of the VM's disks and volumes. An older node reports only the bytes written.
+     * Returns the size of the writable layers of the VM's disks and volumes.
      */
     public long diskBytes() {
         return gauge(LAYERS).findFirst().orElseGet(() -> devices.stream()

@@ -14,9 +14,9 @@ import dev.stardust.vm.guest.ExecEvent;
  * @param code the exit code, or 128 plus the signal that killed the command; 125, 126 or 127 as in a shell if it
  *     could not be started
  * @param error the reason for a failure; empty on success
- * @param more whether more output of the same stream is already waiting; always false from an older node
+ * @param more whether more output of the same stream is already waiting
  * @param moving whether the request had no effect because the VM is migrating, and must be repeated on the VM's host.
- *     Such a part also has {@code ended} and {@code error}, for older nodes.
+ *     Such a part also has {@code ended} and {@code error}.
  */
 public record GuestPart(
         byte[] data,

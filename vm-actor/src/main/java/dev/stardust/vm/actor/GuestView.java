@@ -7,7 +7,7 @@ import com.fasterxml.jackson.annotation.JsonInclude;
  *
  * @param ready whether the guest agent responds
  * @param health "starting", "healthy" or "unhealthy"; empty for a VM without a health check
- * @param started whether the guest is set up and its main command has started; null from an older node
+ * @param started whether the guest is set up and its main command has started; may be null
  * @param problem the result and output of the last health check while the guest is unhealthy, otherwise null
  */
 public record GuestView(
@@ -18,7 +18,7 @@ public record GuestView(
     /** The status of a guest about which nothing is known. */
     public static final GuestView NONE = new GuestView(false, "");
 
-    /** Creates a view as an older node reports it. */
+    /** Creates a view with only the readiness and the health. */
     public GuestView(boolean ready, String health) {
         this(ready, health, null, null);
     }

@@ -73,9 +73,8 @@ public abstract class HostActor extends AbstractBehavior<HostActor.Command> {
     /**
      * Applies a lifecycle action to a VM.
      *
-     * @param patienceS grace period for the main command in seconds; null for the VM's own setting, and from an
-     *     older node
-     * @param cause who or what stops the VM, for the actions that stop it; an older node sends none
+     * @param patienceS grace period for the main command in seconds; null for the VM's own setting
+     * @param cause who or what stops the VM, for the actions that stop it
      */
     public record Act(String vm, Verb verb, Integer patienceS, StopCause cause, ActorRef<VmReply> replyTo)
             implements Command, ClusterMessage {
@@ -83,14 +82,9 @@ public abstract class HostActor extends AbstractBehavior<HostActor.Command> {
             cause = cause == null ? StopCause.UNNAMED : cause;
         }
 
-        /** Creates a request without a stop cause. */
-        public Act(String vm, Verb verb, Integer patienceS, ActorRef<VmReply> replyTo) {
-            this(vm, verb, patienceS, null, replyTo);
-        }
-
         /** Creates a request that uses the VM's own grace period. */
         public Act(String vm, Verb verb, ActorRef<VmReply> replyTo) {
-            this(vm, verb, null, replyTo);
+            this(vm, verb, null, null, replyTo);
         }
     }
 
@@ -101,7 +95,7 @@ public abstract class HostActor extends AbstractBehavior<HostActor.Command> {
      * Lists the host's VMs.
      *
      * @param vm the only VM to report; null or empty for all VMs, one page at a time
-     * @param after the name of the last VM of the previous page; null from an older node
+     * @param after the name of the last VM of the previous page; may be null
      */
     public record Describe(String vm, String after, ActorRef<HostReport> replyTo) implements Command, ClusterMessage {}
 
@@ -121,7 +115,7 @@ public abstract class HostActor extends AbstractBehavior<HostActor.Command> {
      *
      * @param base the name of the snapshot or base
      * @param when the line that the guest must print first; empty to snapshot immediately
-     * @param how the snapshot options; null from an older node
+     * @param how the snapshot options; may be null
      */
     public record SaveBase(String vm, String base, String when, Keeping how, ActorRef<BaseSaver.Saved> replyTo)
             implements Command, ClusterMessage {

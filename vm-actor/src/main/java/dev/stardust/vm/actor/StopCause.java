@@ -7,7 +7,7 @@ package dev.stardust.vm.actor;
  * @param text what {@code ps}, {@code explain} and {@code events} show
  */
 public record StopCause(Kind kind, String text) {
-    /** For a request that names no cause, such as one from a node of an older version. */
+    /** For a request that names no cause. */
     static final StopCause UNNAMED = new StopCause(Kind.REQUEST, "requested through the API");
 
     /** A stop that is the first half of a restart. */
@@ -71,11 +71,6 @@ public record StopCause(Kind kind, String text) {
     /** A stop because the VM still ran when the drain of its host reached the deadline. */
     public static StopCause drainOf(String host) {
         return new StopCause(Kind.DRAIN, "the drain of host " + host + " reached its deadline");
-    }
-
-    /** A stop that is the first half of a move off a drained host. */
-    public static StopCause leaving(String host) {
-        return new StopCause(Kind.DRAIN, "it is moving off the drained host " + host);
     }
 
     /** A stop that is the first half of a move by a restart. */

@@ -39,11 +39,7 @@ public sealed interface VmEvent {
     record RemoveRequested() implements VmEvent {}
 
     /** The guest has powered off or reset by itself. */
-    record GuestEnded(String reason, ReasonCode reasonCode) implements VmEvent {
-        public GuestEnded(String reason) {
-            this(reason, ReasonCode.OTHER);
-        }
-    }
+    record GuestEnded(String reason, ReasonCode reasonCode) implements VmEvent {}
 
     /** The VM's main command has exited or could not be started. */
     record CommandEnded(String reason, int code) implements VmEvent {}

@@ -47,12 +47,7 @@ public record VmRecord(
      * @param bootId the host's boot id when the migration began
      * @param suspended how the VM was suspended on its source; null if it was running
      */
-    public record Arrival(String attempt, String bootId, Suspended suspended) {
-        /** The migration of a running VM. */
-        public Arrival(String attempt, String bootId) {
-            this(attempt, bootId, null);
-        }
-    }
+    public record Arrival(String attempt, String bootId, Suspended suspended) {}
 
     /** The state, PAUSED or SLEEPING, that a VM returns to after a migration. */
     public record Suspended(VmState state, String reason, ReasonCode reasonCode) {}
@@ -66,21 +61,6 @@ public record VmRecord(
         }
     }
 
-    /** Creates a record without a stop cause. */
-    public VmRecord(
-            String name,
-            ResolvedSpec spec,
-            long epoch,
-            VmState state,
-            String reason,
-            String startedAttempt,
-            Arrival arrival,
-            Integer exitCode,
-            String stoppedIn,
-            int restarts) {
-        this(name, spec, epoch, state, reason, startedAttempt, arrival, exitCode, stoppedIn, restarts, null, null);
-    }
-
     /** Creates the record of a VM that was never stopped or restarted. */
     public VmRecord(
             String name,
@@ -91,7 +71,7 @@ public record VmRecord(
             String startedAttempt,
             Arrival arrival,
             Integer exitCode) {
-        this(name, spec, epoch, state, reason, startedAttempt, arrival, exitCode, null, 0);
+        this(name, spec, epoch, state, reason, startedAttempt, arrival, exitCode, null, 0, null, null);
     }
 
     /** Creates the record of a VM that did not arrive by migration. */

@@ -111,21 +111,6 @@ public record VmView(
                 null);
     }
 
-    /** Creates a view with only the fields that an older node reports. */
-    public VmView(
-            String name,
-            String state,
-            String reason,
-            long epoch,
-            long sinceMs,
-            String worker,
-            long workerPid,
-            String hypervisor,
-            GuestView guest,
-            Integer exitCode) {
-        this(name, state, reason, epoch, sinceMs, worker, workerPid, hypervisor, guest, exitCode, false, 0);
-    }
-
     /** Returns the view of a VM whose actor has not reported yet. */
     public static VmView of(VmRecord record) {
         return new VmView(

@@ -304,11 +304,6 @@ public final class GuestAgent implements AutoCloseable {
                         .add(AgentFields.SIGNAL, signal));
     }
 
-    /** Asks the guest to reboot. Completes when the reboot has started. */
-    public CompletionStage<Void> reboot() {
-        return done(SHUT_DOWN, new AgentFields().add(AgentFields.CODE, 1));
-    }
-
     /** Sets the guest's clock, as after a restore. */
     public CompletionStage<Void> setTime(Instant now) {
         return done(

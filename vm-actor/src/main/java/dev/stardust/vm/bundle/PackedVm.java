@@ -120,11 +120,6 @@ public record PackedVm(
             require(Set.copyOf(paths).size() == paths.size());
         }
 
-        /** Declares no port in host mode. */
-        public Wants(List<PortForward> ports, List<String> folders) {
-            this(ports, folders, null);
-        }
-
         private static Wants of(ResolvedSpec vm) {
             List<String> folders = vm.extras().folders().stream()
                     .map(folder -> folder.path() + (folder.readOnly() ? ":ro" : ""))
@@ -173,19 +168,9 @@ public record PackedVm(
         policy = policy == null || policy.portable().equals(VmPolicy.NONE) ? null : policy.portable();
     }
 
-    /** Describes a VM without labels or policies. */
-    public PackedVm(String made, ResolvedSpec vm, Wants wants, String regionsKey) {
-        this(made, vm, wants, regionsKey, null);
-    }
-
     /** Describes a VM without a key for its persistent memory. */
     public PackedVm(String made, ResolvedSpec vm, Wants wants) {
-        this(made, vm, wants, null);
-    }
-
-    /** Describes a VM that used no host resources. */
-    public PackedVm(String made, ResolvedSpec vm) {
-        this(made, vm, null);
+        this(made, vm, wants, null, null);
     }
 
     /**

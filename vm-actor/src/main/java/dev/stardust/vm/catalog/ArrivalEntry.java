@@ -14,19 +14,10 @@ import java.util.List;
  * @param leftAtMs when that migration began, or null
  */
 public record ArrivalEntry(long epoch, String why, Boolean woken, Long rebalancedAtMs, String from, Long leftAtMs) {
-    /** Creates the entry of a move that was no live migration. */
-    public ArrivalEntry(long epoch, String why, Boolean woken, Long rebalancedAtMs) {
-        this(epoch, why, woken, rebalancedAtMs, null, null);
-    }
-
-    /** Creates the entry of a move that automatic rebalancing did not begin. */
-    public ArrivalEntry(long epoch, String why, Boolean woken) {
-        this(epoch, why, woken, null);
-    }
 
     /** Creates the entry of a VM that no user has woken. */
     public ArrivalEntry(long epoch, String why) {
-        this(epoch, why, null);
+        this(epoch, why, null, null, null, null);
     }
 
     /** Whether a user has woken a VM since its last migration began. */

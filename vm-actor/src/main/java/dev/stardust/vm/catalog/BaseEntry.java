@@ -40,33 +40,6 @@ public record BaseEntry(
         boot = boot == null ? Boot.TEST_GUEST : boot;
     }
 
-    /** Creates a base of a VM without hotplug. */
-    public BaseEntry(
-            String memory,
-            String state,
-            int memoryMib,
-            Cpus cpus,
-            List<ResolvedSpec.Disk> disks,
-            Hypervisor hypervisor,
-            ImageLinux linux,
-            Workload workload,
-            Boot boot) {
-        this(memory, state, memoryMib, cpus, disks, hypervisor, linux, workload, boot, null);
-    }
-
-    /** Creates a base whose clones boot its Linux, or the built-in test guest, on a restart. */
-    public BaseEntry(
-            String memory,
-            String state,
-            int memoryMib,
-            Cpus cpus,
-            List<ResolvedSpec.Disk> disks,
-            Hypervisor hypervisor,
-            ImageLinux linux,
-            Workload workload) {
-        this(memory, state, memoryMib, cpus, disks, hypervisor, linux, workload, null);
-    }
-
     /** Creates a base from a saved VM. */
     public static BaseEntry of(ResolvedSpec saved) {
         return new BaseEntry(

@@ -25,14 +25,9 @@ public record DrainEntry(
 
     private static final int MAX_CAUSE_CHARS = 300;
 
-    /** A drain that restarts only containers. */
-    public DrainEntry(Long stopAtMs, Map<String, String> failedMoves) {
-        this(stopAtMs, failedMoves, null, null);
-    }
-
     /** A drain in which no move has failed. */
     public DrainEntry(Long stopAtMs) {
-        this(stopAtMs, null);
+        this(stopAtMs, null, null, null);
     }
 
     /** Returns this drain after a failed move of {@code vm}. Failures of VMs that are not {@code onHost} are dropped. */

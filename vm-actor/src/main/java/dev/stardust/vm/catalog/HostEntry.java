@@ -86,7 +86,7 @@ public record HostEntry(
         cpuFeatures = cpuFeatures == null ? List.of() : List.copyOf(cpuFeatures);
     }
 
-    /** Creates an entry without CPU features. */
+    /** Creates the entry of a simulated Linux host. */
     public HostEntry(
             String name,
             HostAddress address,
@@ -94,120 +94,25 @@ public record HostEntry(
             int cpus,
             List<Hypervisor> hypervisors,
             boolean linuxOnKvm,
-            int speaks,
-            boolean savesVms,
-            int level,
-            Map<Hypervisor, List<String>> lackedCpus,
-            String tls,
-            String system,
-            String containerProblem,
-            String containerWarning,
-            String networkProblem) {
-        this(
-                name,
-                address,
-                memoryMib,
-                cpus,
-                hypervisors,
-                linuxOnKvm,
-                speaks,
-                savesVms,
-                level,
-                lackedCpus,
-                tls,
-                system,
-                containerProblem,
-                containerWarning,
-                networkProblem,
-                null,
-                null);
-    }
-
-    /** Creates an entry without a container problem. */
-    public HostEntry(
-            String name,
-            HostAddress address,
-            int memoryMib,
-            int cpus,
-            List<Hypervisor> hypervisors,
-            boolean linuxOnKvm,
-            int speaks,
-            boolean savesVms,
-            int level,
-            Map<Hypervisor, List<String>> lackedCpus,
-            String tls,
-            String system) {
-        this(
-                name,
-                address,
-                memoryMib,
-                cpus,
-                hypervisors,
-                linuxOnKvm,
-                speaks,
-                savesVms,
-                level,
-                lackedCpus,
-                tls,
-                system,
-                null,
-                null,
-                null);
-    }
-
-    /** Creates the entry of a Linux host. */
-    public HostEntry(
-            String name,
-            HostAddress address,
-            int memoryMib,
-            int cpus,
-            List<Hypervisor> hypervisors,
-            boolean linuxOnKvm,
-            int speaks,
-            boolean savesVms,
-            int level,
-            Map<Hypervisor, List<String>> lackedCpus,
-            String tls) {
-        this(name, address, memoryMib, cpus, hypervisors, linuxOnKvm, speaks, savesVms, level, lackedCpus, tls, null);
-    }
-
-    /** Creates an entry without CPU or TLS information. */
-    public HostEntry(
-            String name,
-            HostAddress address,
-            int memoryMib,
-            int cpus,
-            List<Hypervisor> hypervisors,
-            boolean linuxOnKvm,
-            int speaks,
-            boolean savesVms,
             int level) {
-        this(name, address, memoryMib, cpus, hypervisors, linuxOnKvm, speaks, savesVms, level, Map.of(), null);
-    }
-
-    /** Creates an entry at feature level 0. */
-    public HostEntry(
-            String name,
-            HostAddress address,
-            int memoryMib,
-            int cpus,
-            List<Hypervisor> hypervisors,
-            boolean linuxOnKvm,
-            int speaks,
-            boolean savesVms) {
-        this(name, address, memoryMib, cpus, hypervisors, linuxOnKvm, speaks, savesVms, 0);
-    }
-
-    /** Creates an entry at feature level 0 with {@code savesVms} off. */
-    public HostEntry(
-            String name,
-            HostAddress address,
-            int memoryMib,
-            int cpus,
-            List<Hypervisor> hypervisors,
-            boolean linuxOnKvm,
-            int speaks) {
-        this(name, address, memoryMib, cpus, hypervisors, linuxOnKvm, speaks, false);
+        this(
+                name,
+                address,
+                memoryMib,
+                cpus,
+                hypervisors,
+                linuxOnKvm,
+                PROTOCOL,
+                true,
+                level,
+                null,
+                null,
+                null,
+                null,
+                null,
+                null,
+                null,
+                null);
     }
 
     /** Returns a copy with another name. */

@@ -27,14 +27,9 @@ public record ImageOrigin(
         metadata = metadata == null || !metadata.isObject() ? null : metadata;
     }
 
-    /** Creates the origin of an image without metadata. */
-    public ImageOrigin(String source, String made, List<BuildStep> steps, String digest, String signer) {
-        this(source, made, steps, digest, signer, null);
-    }
-
     /** Creates the origin of an image that no trusted key signed. */
     public ImageOrigin(String source, String made, List<BuildStep> steps, String digest) {
-        this(source, made, steps, digest, null);
+        this(source, made, steps, digest, null, null);
     }
 
     /** Returns the full OCI reference, or null if the image was not pulled from an image registry. */

@@ -42,23 +42,6 @@ public record NetworkMember(
         fileServers = fileServers == null ? List.of() : fileServers; // An older node's zone file omits it.
     }
 
-    /** Creates a member whose guest sees the real addresses. */
-    public NetworkMember(
-            String vm,
-            int address,
-            String host,
-            ClusterInterface settings,
-            Service service,
-            List<String> fileServers,
-            boolean fileServer) {
-        this(vm, address, host, settings, service, fileServers, fileServer, null, false, "", false);
-    }
-
-    /** Creates a member without shared volumes. */
-    public NetworkMember(String vm, int address, String host, ClusterInterface settings, Service service) {
-        this(vm, address, host, settings, service, List.of(), false);
-    }
-
     /** Whether a VM should get new connections. Better states come later. */
     public enum Service {
         /** It is not running, has not passed its health check, or is about to be updated. */

@@ -80,113 +80,6 @@ public record ResolvedSpec(
         extras = extras == null ? Extras.NONE : extras;
     }
 
-    /** Creates a spec without an id. */
-    public ResolvedSpec(
-            String name,
-            int memoryMib,
-            Cpus cpus,
-            Boot boot,
-            List<Disk> disks,
-            List<Nic> networks,
-            Extras extras,
-            String base,
-            String memory,
-            String state,
-            boolean strict,
-            String spread,
-            Hypervisor hypervisor,
-            ImageLinux linux,
-            Workload workload,
-            Boolean itself) {
-        this(
-                name,
-                memoryMib,
-                cpus,
-                boot,
-                disks,
-                networks,
-                extras,
-                base,
-                memory,
-                state,
-                strict,
-                spread,
-                hypervisor,
-                linux,
-                workload,
-                itself,
-                null);
-    }
-
-    /** Creates a spec that resumes as a clone, if it resumes from saved memory at all. */
-    public ResolvedSpec(
-            String name,
-            int memoryMib,
-            Cpus cpus,
-            Boot boot,
-            List<Disk> disks,
-            List<Nic> networks,
-            Extras extras,
-            String base,
-            String memory,
-            String state,
-            boolean strict,
-            String spread,
-            Hypervisor hypervisor,
-            ImageLinux linux,
-            Workload workload) {
-        this(
-                name,
-                memoryMib,
-                cpus,
-                boot,
-                disks,
-                networks,
-                extras,
-                base,
-                memory,
-                state,
-                strict,
-                spread,
-                hypervisor,
-                linux,
-                workload,
-                null);
-    }
-
-    /** Creates a spec that boots what {@code boot} names, on a hypervisor that the host chooses. */
-    public ResolvedSpec(
-            String name,
-            int memoryMib,
-            Cpus cpus,
-            Boot boot,
-            List<Disk> disks,
-            List<Nic> networks,
-            Extras extras,
-            String base,
-            String memory,
-            String state,
-            boolean strict,
-            String spread) {
-        this(
-                name,
-                memoryMib,
-                cpus,
-                boot,
-                disks,
-                networks,
-                extras,
-                base,
-                memory,
-                state,
-                strict,
-                spread,
-                Hypervisor.AUTO,
-                null,
-                null,
-                null);
-    }
-
     /**
      * One disk of a VM.
      *
@@ -205,14 +98,9 @@ public record ResolvedSpec(
             limit = limit == null ? DiskLimit.NONE : limit;
         }
 
-        /** Creates a disk whose image is known. */
-        public Disk(String manifest, boolean readOnly, DiskLimit limit, String image, String wanted) {
-            this(manifest, readOnly, limit, image, wanted, null);
-        }
-
         /** Creates a disk that does not come from a cached boot. */
         public Disk(String manifest, boolean readOnly, DiskLimit limit, String image) {
-            this(manifest, readOnly, limit, image, null);
+            this(manifest, readOnly, limit, image, null, null);
         }
 
         /** Creates a disk that is identical to its image. */

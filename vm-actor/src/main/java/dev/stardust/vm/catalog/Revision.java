@@ -64,19 +64,6 @@ public record Revision(
         overrides = DeployOverrides.NONE.equals(overrides) ? null : overrides;
     }
 
-    /** A revision that keeps no images. */
-    public Revision(
-            String file,
-            byte[] packed,
-            Map<String, Integer> counts,
-            String made,
-            String note,
-            boolean prune,
-            Set<String> freshDisks,
-            DeployOverrides overrides) {
-        this(file, packed, counts, made, note, prune, freshDisks, overrides, null);
-    }
-
     /** A revision without overrides. */
     public Revision(
             String file,
@@ -86,7 +73,7 @@ public record Revision(
             String note,
             boolean prune,
             Set<String> freshDisks) {
-        this(file, packed, counts, made, note, prune, freshDisks, null);
+        this(file, packed, counts, made, note, prune, freshDisks, null, null);
     }
 
     /** Creates a revision with the current time. */

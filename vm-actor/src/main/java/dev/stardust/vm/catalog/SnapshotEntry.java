@@ -75,19 +75,6 @@ public record SnapshotEntry(
         policy = VmPolicy.NONE.equals(policy) ? null : policy;
     }
 
-    /** A snapshot without marks. */
-    public SnapshotEntry(
-            ResolvedSpec spec,
-            String made,
-            String message,
-            String parent,
-            long ownBytes,
-            long pausedUs,
-            Boolean scheduled,
-            Part part) {
-        this(spec, made, message, parent, ownBytes, pausedUs, scheduled, part, null, null, null, null, null);
-    }
-
     /**
      * The content of a partial snapshot, which has no disks.
      *
@@ -97,23 +84,6 @@ public record SnapshotEntry(
     public record Part(String type, JsonNode devices) {
         public static final String MEMORY = "memory";
         public static final String DEVICE = "device";
-    }
-
-    /** Creates a snapshot that includes disks. */
-    public SnapshotEntry(
-            ResolvedSpec spec,
-            String made,
-            String message,
-            String parent,
-            long ownBytes,
-            long pausedUs,
-            Boolean scheduled) {
-        this(spec, made, message, parent, ownBytes, pausedUs, scheduled, null);
-    }
-
-    /** Creates a snapshot that a user requested. */
-    public SnapshotEntry(ResolvedSpec spec, String made, String message, String parent, long ownBytes, long pausedUs) {
-        this(spec, made, message, parent, ownBytes, pausedUs, null);
     }
 
     /** Whether the snapshot includes memory. */

@@ -59,42 +59,6 @@ public record VmEntry(
         drift = drift == null || drift.isEmpty() ? null : List.copyOf(new TreeSet<>(drift));
     }
 
-    /** An entry without a revision. */
-    public VmEntry(
-            ResolvedSpec spec,
-            String deployment,
-            String host,
-            String asked,
-            String command,
-            Map<String, String> labels,
-            Boolean passing,
-            String at,
-            ResolvedSpec first,
-            SnapshotPolicy snapshots,
-            Rules rules) {
-        this(spec, deployment, host, asked, command, labels, passing, at, first, snapshots, rules, null, null, null);
-    }
-
-    /** Creates an entry without a restart policy or placement constraints. */
-    public VmEntry(
-            ResolvedSpec spec,
-            String deployment,
-            String host,
-            String asked,
-            String command,
-            Map<String, String> labels,
-            Boolean passing,
-            String at,
-            ResolvedSpec first,
-            SnapshotPolicy snapshots) {
-        this(spec, deployment, host, asked, command, labels, passing, at, first, snapshots, null);
-    }
-
-    /** Creates an entry without labels or other optional fields. */
-    public VmEntry(ResolvedSpec spec, String deployment, String host, String asked, String command) {
-        this(spec, deployment, host, asked, command, null, null, null, null, null);
-    }
-
     /** Creates an entry from the user's spec and its resolved form. */
     public static VmEntry of(VmSpec said, ResolvedSpec spec, String deployment, String host) {
         Map<String, String> labels = said.labels().isEmpty() ? null : said.labels();

@@ -39,50 +39,16 @@ public record VolumeEntry(
         String copyOn,
         @JsonInclude(JsonInclude.Include.NON_NULL) Integer minCopies,
         @JsonInclude(JsonInclude.Include.NON_NULL) VolumeOwner owner) {
-    /** A volume whose flushes need two hosts if it is replicated. */
-    public VolumeEntry(
-            String host,
-            int sizeMib,
-            String origin,
-            Boolean unfilled,
-            Boolean replicated,
-            Boolean mountable,
-            String id,
-            String copyOn) {
-        this(host, sizeMib, origin, unfilled, replicated, mountable, id, copyOn, null, null);
-    }
-
-    /** A volume that only one host has. */
-    public VolumeEntry(
-            String host,
-            int sizeMib,
-            String origin,
-            Boolean unfilled,
-            Boolean replicated,
-            Boolean mountable,
-            String id) {
-        this(host, sizeMib, origin, unfilled, replicated, mountable, id, null);
-    }
 
     /** A volume without an id. */
     public VolumeEntry(
             String host, int sizeMib, String origin, Boolean unfilled, Boolean replicated, Boolean mountable) {
-        this(host, sizeMib, origin, unfilled, replicated, mountable, null);
-    }
-
-    /** A volume that only VMs can use. */
-    public VolumeEntry(String host, int sizeMib, String origin, Boolean unfilled, Boolean replicated) {
-        this(host, sizeMib, origin, unfilled, replicated, null);
-    }
-
-    /** A volume whose durability is left to its VMs. */
-    public VolumeEntry(String host, int sizeMib, String origin, Boolean unfilled) {
-        this(host, sizeMib, origin, unfilled, null);
+        this(host, sizeMib, origin, unfilled, replicated, mountable, null, null, null, null);
     }
 
     /** Creates a volume that is ready for use. */
     public VolumeEntry(String host, int sizeMib, String origin) {
-        this(host, sizeMib, origin, null);
+        this(host, sizeMib, origin, null, null, null);
     }
 
     /** Creates an empty volume. */

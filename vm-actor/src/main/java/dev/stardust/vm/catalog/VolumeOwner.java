@@ -12,7 +12,7 @@ import java.util.Map;
  * @param removed true if that deployment was removed, and no later one of its name has used the volume; else null
  */
 public record VolumeOwner(String deployment, @JsonInclude(JsonInclude.Include.NON_NULL) Boolean removed) {
-    /** Returns the entry that a volume has once a deployment uses it. An older node would drop the owner. */
+    /** Returns the entry that a volume has once a deployment uses it. A node of 0.4 would drop the owner. */
     public static VolumeEntry usedBy(Picture picture, String deployment, String name, VolumeEntry volume) {
         return picture.allHaveLevel(HostEntry.SAFE_DEFAULTS_LEVEL) && claims(picture, deployment, name, volume)
                 ? volume.withOwner(new VolumeOwner(deployment, null))

@@ -16,14 +16,10 @@ import java.util.List;
  * @param mountable as in {@link VolumeEntry}
  */
 public record VolumeSnapshot(String content, int sizeMib, String made, Boolean orphaned, Boolean mountable) {
-    /** A snapshot that only VMs can use. */
-    public VolumeSnapshot(String content, int sizeMib, String made, Boolean orphaned) {
-        this(content, sizeMib, made, orphaned, null);
-    }
 
     /** A snapshot of a volume that exists. */
     public VolumeSnapshot(String content, int sizeMib, String made) {
-        this(content, sizeMib, made, null);
+        this(content, sizeMib, made, null, null);
     }
 
     /** Returns the operations that mark the snapshots of a volume as orphaned, for the transaction that removes it. */

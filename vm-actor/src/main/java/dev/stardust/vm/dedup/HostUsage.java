@@ -52,12 +52,7 @@ public final class HostUsage {
             long deltaBytes,
             String error,
             long layerBytes)
-            implements ClusterMessage {
-        public Report(
-                int vms, long vmBytes, int volumes, long volumeBytes, long chunkBytes, long deltaBytes, String error) {
-            this(vms, vmBytes, volumes, volumeBytes, chunkBytes, deltaBytes, error, 0);
-        }
-    }
+            implements ClusterMessage {}
 
     private HostUsage(ChunkNode chunks, HostDisks disks) {
         this.chunks = chunks;

@@ -25,7 +25,7 @@ public final class SleepOps {
     public static final String BUSY_MS = "cpu_busy_ms";
     public static final String SENT_BYTES = "network_sent_bytes";
 
-    /** The time that the machine's threads have waited for a CPU. Older workers omit it. */
+    /** The time that the machine's threads have waited for a CPU. */
     public static final String WAITING_MS = "cpu_waiting_ms";
 
     /** An argument of {@link #ACTIVITY}. If true, the devices are not queried, and {@link #SENT_BYTES} is 0. */

@@ -73,11 +73,6 @@ public final class HostFolders {
         return new SharedFolder(tag, tag + SOCKET);
     }
 
-    /** Starts serving one more directory for a running machine. */
-    public void add(Path vm, String tag, FolderMount folder) throws IOException {
-        add(vm, tag, folder, false);
-    }
-
     /** Like {@link #add(Path, String, FolderMount)}, for a machine that may have a DAX window. */
     public void add(Path vm, String tag, FolderMount folder, boolean mapsLayers) throws IOException {
         start(Virtiofsd.find(), vm, tag, folder, mapsLayers);

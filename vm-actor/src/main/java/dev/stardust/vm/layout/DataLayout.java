@@ -87,11 +87,6 @@ public final class DataLayout {
         return data.resolve("history.json");
     }
 
-    /** Private certificate authorities of image registries, by host name. */
-    public static Path certificates(Path data) {
-        return data.resolve("certs.d");
-    }
-
     /** The bridges and firewall rules that the node has set up. */
     public static Path networkState(Path data) {
         return data.resolve("network.json");

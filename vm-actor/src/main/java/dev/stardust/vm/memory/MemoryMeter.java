@@ -43,7 +43,7 @@ public final class MemoryMeter {
      * The result of a measurement.
      *
      * @param usedBytes the memory of VMs and their workers that the kernel cannot reclaim
-     * @param vms lacks machines that have not run yet, and those in workers of an older version
+     * @param vms lacks machines that have not run yet
      */
     public record Sample(long usedBytes, Map<String, VmMemory> vms) {
         public static final Sample NONE = new Sample(0, Map.of());

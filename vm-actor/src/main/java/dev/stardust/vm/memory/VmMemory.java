@@ -9,7 +9,6 @@ import dev.stardust.hypervisor.memory.Mapping;
  * @param sharedBytes the page cache that the VM maps, even if no other VM does, and the pages that KSM has merged
  */
 public record VmMemory(long privateBytes, long sharedBytes) {
-    static final VmMemory NONE = new VmMemory(0, 0);
 
     /** Leaves out a guest's memory file, whose pages need not be mapped and are counted by the file's size. */
     static VmMemory of(Mapping mapping) {

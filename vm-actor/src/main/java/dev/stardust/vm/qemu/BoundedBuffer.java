@@ -23,15 +23,6 @@ final class BoundedBuffer {
         bytes.write(from, 0, length);
     }
 
-    /** Adds a number, big-endian. */
-    void add(long value, int length) throws IOException {
-        byte[] number = new byte[length];
-        for (int i = 0; i < length; i++) {
-            number[i] = (byte) (value >>> (Byte.SIZE * (length - 1 - i)));
-        }
-        add(number, length);
-    }
-
     /** Appends the rest of the stream. */
     void addAll(InputStream in) throws IOException {
         byte[] piece = new byte[PIECE_BYTES];

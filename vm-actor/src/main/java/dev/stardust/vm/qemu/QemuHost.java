@@ -18,9 +18,4 @@ public record QemuHost(
         Accelerator accelerator, PageHasher hasher, Landlock files, LongConsumer afterStart, boolean mergesPages) {
     /** The page size used for hashing. */
     static final int PAGE_BYTES = DirtyBitmap.PAGE_SIZE;
-
-    /** Creates the settings for a guest whose pages are never merged. */
-    public QemuHost(Accelerator accelerator, PageHasher hasher, Landlock files, LongConsumer afterStart) {
-        this(accelerator, hasher, files, afterStart, false);
-    }
 }

@@ -29,16 +29,6 @@ public record QemuSpec(
         parts = List.copyOf(parts);
     }
 
-    /** Creates a spec without a DAX window. */
-    public QemuSpec(MachineSpec machine, Path folder, List<QemuPart> parts, MemoryBlock persistent) {
-        this(machine, folder, parts, persistent, null);
-    }
-
-    /** Creates a spec without persistent memory. */
-    public QemuSpec(MachineSpec machine, Path folder, List<QemuPart> parts) {
-        this(machine, folder, parts, null);
-    }
-
     Path socket(String name) {
         return folder.resolve(name);
     }

@@ -23,7 +23,6 @@ import java.util.Optional;
 
 /** Writes a snapshot's memory, device state, disks and volumes to the chunk store. Methods block. */
 final class SnapshotWriter {
-    private static final int THREADS = 2;
 
     private final ChunkNode chunks;
     private final SnapshotHost host;

@@ -20,7 +20,7 @@ import java.util.stream.Stream;
  * @param args the kernel command line
  * @param protocol the boot protocol
  * @param isoEntry number, title or id of an entry in the CD's boot menu; null for the default entry
- * @param modules Multiboot modules; omitted from JSON when empty, because older workers reject the field
+ * @param modules Multiboot modules; omitted from JSON when empty
  */
 @RunsIn(BOTH)
 public record Boot(

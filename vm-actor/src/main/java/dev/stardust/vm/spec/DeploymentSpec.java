@@ -36,14 +36,9 @@ public record DeploymentSpec(
         scopes = scopes == null ? VolumeScopes.NONE : scopes;
     }
 
-    /** Creates a deployment without a prefix. */
-    public DeploymentSpec(String name, List<VmSpec> vms, Update update) {
-        this(name, vms, update, "", VolumeScopes.NONE);
-    }
-
     /** Creates a deployment without rolling updates. */
     public DeploymentSpec(String name, List<VmSpec> vms) {
-        this(name, vms, null);
+        this(name, vms, null, "", VolumeScopes.NONE);
     }
 
     /**
@@ -151,7 +146,7 @@ public record DeploymentSpec(
         if (served.size() == vms.size()
                 && !order.isOrdered()
                 && (update == null || (update.canary() == null && update.surge() == null))) {
-            // Nodes of older versions can then run the deployment.
+            // Otherwise the VMs that an earlier release has deployed from this file would count as changed.
             vms.replaceAll(vm -> vm.toBuilder()
                     .rules(vm.rules().toBuilder().startup(null).build())
                     .build());

@@ -68,16 +68,6 @@ public record Extras(
         shape = shape == null ? Shape.DEFAULT : shape;
     }
 
-    /** Creates a value without persistent memory. */
-    public Extras(Map<String, JsonNode> devices, List<VolumeMount> volumes, List<FolderMount> folders) {
-        this(devices, volumes, folders, null, null, null, null, null, null, null, false, null);
-    }
-
-    /** Creates a value without host directories. */
-    public Extras(Map<String, JsonNode> devices, List<VolumeMount> volumes) {
-        this(devices, volumes, List.of());
-    }
-
     /** Reads these fields of a VM in a deployment file. Errors are recorded in the reader. */
     static Extras read(FieldReader in, int cpus, int memoryMib, FileScope file) {
         Map<String, JsonNode> devices = readDevices(in);
@@ -246,11 +236,6 @@ public record Extras(
                 .dedup(request.dedup == null ? dedup : request.dedup)
                 .durability(request.durability == null ? durability : request.durability)
                 .build();
-    }
-
-    /** Whether the VM or one of its volumes sets {@code dedup}. */
-    public boolean setsDedup() {
-        return dedup != null || volumes.stream().anyMatch(volume -> volume.dedup() != null);
     }
 
     /** Returns a builder with the defaults. */

@@ -70,18 +70,6 @@ public record Keeping(
         this(quiesce, disksAlone, level, devices, reports, withoutDisks, parent, withoutVolumes, null);
     }
 
-    /** Creates options that include the volumes. */
-    public Keeping(
-            boolean quiesce,
-            boolean disksAlone,
-            int level,
-            Boolean devices,
-            Boolean reports,
-            Boolean withoutDisks,
-            String parent) {
-        this(quiesce, disksAlone, level, devices, reports, withoutDisks, parent, null);
-    }
-
     /** Returns the options that save the disks of a stopped VM without its volumes. */
     public static Keeping ownDisks() {
         return new Keeping(false, true, 0, null, null, null, null, true);
@@ -94,7 +82,7 @@ public record Keeping(
 
     /** Creates options that save the disks and do not track changes. */
     public Keeping(boolean quiesce, boolean disksAlone, int level, Boolean devices) {
-        this(quiesce, disksAlone, level, devices, null, null, null);
+        this(quiesce, disksAlone, level, devices, null, null, null, null);
     }
 
     /** Returns whether the vCPU and device state is saved. */

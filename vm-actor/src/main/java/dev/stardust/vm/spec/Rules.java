@@ -96,22 +96,6 @@ public record Rules(
         prefer = new TreeMap<>(prefer);
     }
 
-    /** Creates rules without a garbage collection policy. */
-    public Rules(
-            Restart restart,
-            int tries,
-            Origin from,
-            boolean stays,
-            int priority,
-            Map<String, String> require,
-            Map<String, String> prefer,
-            String with,
-            boolean apart) {
-        this(
-                restart, tries, from, stays, priority, require, prefer, with, apart, null, null, null, null, null, null,
-                null, null, null, null, null);
-    }
-
     /** Whether the VM has that role in its deployment. */
     public boolean has(Startup.Role role) {
         return startup != null && startup.role() == role;

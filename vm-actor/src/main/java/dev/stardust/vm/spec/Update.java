@@ -31,13 +31,7 @@ public record Update(
 
     /** Creates settings with the default drain time. */
     public Update(int maxUnavailable, int healthyS, int deadlineS, boolean rollback, boolean freshDisks) {
-        this(maxUnavailable, healthyS, deadlineS, rollback, freshDisks, null);
-    }
-
-    /** Creates settings without a canary or a surge. */
-    public Update(
-            int maxUnavailable, int healthyS, int deadlineS, boolean rollback, boolean freshDisks, Integer drainS) {
-        this(maxUnavailable, healthyS, deadlineS, rollback, freshDisks, drainS, null, null);
+        this(maxUnavailable, healthyS, deadlineS, rollback, freshDisks, null, null, null);
     }
 
     /** Returns these settings for an update that is not held. */

@@ -4,7 +4,6 @@ import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.vm.network.ClusterInterface;
 import dev.stardust.vm.network.PortForward;
-import dev.stardust.vm.upgrade.OldValues;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -122,119 +121,12 @@ public record VmSpec(
                 .build();
     }
 
-    /** Creates a spec as Stardust 0.3 did, whose replica group follows from its name. */
-    public VmSpec(
-            String name,
-            String base,
-            int memoryMib,
-            Cpus cpus,
-            Boot boot,
-            List<Disk> disks,
-            List<Network> networks,
-            Extras extras,
-            boolean strict,
-            Map<String, String> labels,
-            String spread,
-            Hypervisor hypervisor,
-            Workload workload,
-            SnapshotPolicy snapshots,
-            Rules rules) {
-        this(
-                name,
-                base,
-                memoryMib,
-                cpus,
-                boot,
-                disks,
-                networks,
-                extras,
-                strict,
-                labels,
-                spread,
-                hypervisor,
-                workload,
-                snapshots,
-                rules,
-                OldValues.replicaGroup(name));
-    }
-
-    /** Creates a spec without a restart policy or placement constraints. */
-    public VmSpec(
-            String name,
-            String base,
-            int memoryMib,
-            Cpus cpus,
-            Boot boot,
-            List<Disk> disks,
-            List<Network> networks,
-            Extras extras,
-            boolean strict,
-            Map<String, String> labels,
-            String spread,
-            Hypervisor hypervisor,
-            Workload workload,
-            SnapshotPolicy snapshots) {
-        this(
-                name,
-                base,
-                memoryMib,
-                cpus,
-                boot,
-                disks,
-                networks,
-                extras,
-                strict,
-                labels,
-                spread,
-                hypervisor,
-                workload,
-                snapshots,
-                Rules.NONE);
-    }
-
-    /** Creates a spec without scheduled snapshots. */
-    public VmSpec(
-            String name,
-            String base,
-            int memoryMib,
-            Cpus cpus,
-            Boot boot,
-            List<Disk> disks,
-            List<Network> networks,
-            Extras extras,
-            boolean strict,
-            Map<String, String> labels,
-            String spread,
-            Hypervisor hypervisor,
-            Workload workload) {
-        this(
-                name,
-                base,
-                memoryMib,
-                cpus,
-                boot,
-                disks,
-                networks,
-                extras,
-                strict,
-                labels,
-                spread,
-                hypervisor,
-                workload,
-                null);
-    }
-
     /**
      * A disk that starts as a copy of an image.
      *
      * @param sizeMib the requested size; null for the default, which depends on the image
      */
-    public record Disk(String image, boolean readOnly, DiskLimit limit, Integer sizeMib) {
-        /** Creates a disk of the default size. */
-        public Disk(String image, boolean readOnly, DiskLimit limit) {
-            this(image, readOnly, limit, null);
-        }
-    }
+    public record Disk(String image, boolean readOnly, DiskLimit limit, Integer sizeMib) {}
 
     /**
      * A network interface.

@@ -69,20 +69,9 @@ public record VolumeMount(
         this(name, path, readOnly, sizeMib, content, was, replicated, dedup, null);
     }
 
-    /** Creates a mount without deduplication. */
-    public VolumeMount(
-            String name, String path, boolean readOnly, int sizeMib, String content, String was, Boolean replicated) {
-        this(name, path, readOnly, sizeMib, content, was, replicated, null);
-    }
-
-    /** Creates a mount of an unreplicated volume. */
-    public VolumeMount(String name, String path, boolean readOnly, int sizeMib, String content, String was) {
-        this(name, path, readOnly, sizeMib, content, was, null);
-    }
-
     /** Creates a mount of a volume that is initially empty. */
     public VolumeMount(String name, String path, boolean readOnly, int sizeMib) {
-        this(name, path, readOnly, sizeMib, null, null);
+        this(name, path, readOnly, sizeMib, null, null, null, null);
     }
 
     /** Returns an error message for an invalid volume name, or an empty string. */

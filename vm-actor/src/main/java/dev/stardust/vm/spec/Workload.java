@@ -49,35 +49,6 @@ public record Workload(
         stored = stored == null || stored.isEmpty() ? null : List.copyOf(stored);
     }
 
-    /** Creates a workload that uses no secret of the cluster. */
-    public Workload(
-            List<String> command,
-            Map<String, String> variables,
-            String folder,
-            String user,
-            Map<String, String> secrets,
-            boolean terminal,
-            boolean input,
-            HealthCheck health,
-            List<String> args,
-            Integer entrypoint,
-            GuestSetup setup) {
-        this(command, variables, folder, user, secrets, terminal, input, health, args, entrypoint, setup, null);
-    }
-
-    /** Creates a workload without separate arguments, an entry point or guest settings. */
-    public Workload(
-            List<String> command,
-            Map<String, String> variables,
-            String folder,
-            String user,
-            Map<String, String> secrets,
-            boolean terminal,
-            boolean input,
-            HealthCheck health) {
-        this(command, variables, folder, user, secrets, terminal, input, health, null, null, null);
-    }
-
     /** Returns this workload with its unset parts taken from the image's. */
     public Workload over(Workload image) {
         Map<String, String> all = new LinkedHashMap<>(image.variables());

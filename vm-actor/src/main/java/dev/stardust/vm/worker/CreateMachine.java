@@ -88,39 +88,6 @@ public record CreateMachine(
         tag = checkedTag(tag);
     }
 
-    /** Creates a request without persistent memory. */
-    public CreateMachine(
-            String vm,
-            long epoch,
-            int memoryMib,
-            Cpus cpus,
-            Boot boot,
-            String base,
-            String serialLog,
-            List<DiskFiles> disks,
-            Devices devices,
-            Accelerator qemu,
-            String tag) {
-        this(
-                vm, epoch, memoryMib, cpus, boot, base, serialLog, disks, devices, qemu, tag, null, null, null, false,
-                null, null, null);
-    }
-
-    /** Creates a request for Stardust's own VMM. */
-    public CreateMachine(
-            String vm,
-            long epoch,
-            int memoryMib,
-            Cpus cpus,
-            Boot boot,
-            String base,
-            String serialLog,
-            List<DiskFiles> disks,
-            Devices devices,
-            String tag) {
-        this(vm, epoch, memoryMib, cpus, boot, base, serialLog, disks, devices, null, tag);
-    }
-
     /** Returns a copy for another VM, with the same files. */
     CreateMachine named(String other, long otherEpoch) {
         return toBuilder().vm(other).epoch(otherEpoch).build();

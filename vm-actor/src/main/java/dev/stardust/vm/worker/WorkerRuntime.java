@@ -24,9 +24,6 @@ public final class WorkerRuntime {
     /** The name of the link in the data directory that points to the shared in-memory disk cache. */
     public static final String SHARED = DataLayout.SHARED_MEMORY;
 
-    /** The subdirectory of the data directory that holds the kernels and initrds that VMs share. */
-    public static final String BOOT = DataLayout.BOOT_FILES;
-
     /** Delays preparing the next machine, so that it does not compete with a guest that has just started. */
     private static final long READY_DELAY_MS = 50;
 

@@ -239,8 +239,10 @@ class GuestWorkTest {
             guests.agents()
                     .vmRunning(
                             "job",
-                            GuestAgentsTest.spec(
-                                    new Workload(List.of("work"), Map.of(), null, null, Map.of(), false, true, null)),
+                            GuestAgentsTest.spec(Workload.builder()
+                                    .command(List.of("work"))
+                                    .input(true)
+                                    .build()),
                             GuestAddresses.NONE);
             eventually("it runs", () -> await(guests.fetchOutput("job", "s")).started());
             await(guests.sendInput(
@@ -403,7 +405,7 @@ class GuestWorkTest {
         Path gate = data.resolve("gate");
         String script = "echo $$; until [ -e " + gate + " ]; do sleep 0.01; done; seq 5000; exit 5";
         spec = GuestAgentsTest.spec(
-                new Workload(List.of("sh", "-c", script), Map.of(), null, null, Map.of(), false, false, null));
+                Workload.builder().command(List.of("sh", "-c", script)).build());
         migrate();
         begin("s", order(false, 0));
         String pid = line("s");
@@ -422,7 +424,8 @@ class GuestWorkTest {
     void sessionWithOlderAgentReportsWhyItDidNotSurvive() throws Exception {
         Path folder = Files.createDirectories(data.resolve("vms").resolve("job"));
         try (FakeAgent older = new FakeAgent(folder.resolve(AgentConnector.PORT))) {
-            Workload work = new Workload(List.of("work"), Map.of(), null, null, Map.of(), false, true, null);
+            Workload work =
+                    Workload.builder().command(List.of("work")).input(true).build();
             guests.agents().vmRunning("job", GuestAgentsTest.spec(work), GuestAddresses.NONE);
             guests.openSession("job", "s", order(false, 0), WAIT_MS);
             eventually("the client is attached", () -> await(guests.fetchOutput("job", "s"))

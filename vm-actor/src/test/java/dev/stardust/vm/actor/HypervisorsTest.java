@@ -56,24 +56,23 @@ class HypervisorsTest {
         String kernel = guest == Guest.LINUX_FILE || guest == Guest.ABSENT_FILE ? "/absent/kernel" : null;
         BootSpec.Protocol protocol = guest == Guest.LINUX_FILE ? BootSpec.Protocol.LINUX : BootSpec.Protocol.AUTO;
         boolean base = guest == Guest.BASE || guest == Guest.SNAPSHOT;
-        return new ResolvedSpec(
-                "a",
-                64,
-                Cpus.ONE,
-                new Boot(kernel, null, "", protocol, null),
-                List.of(new ResolvedSpec.Disk("cc", false, DiskLimit.NONE)),
-                List.of(),
-                guest == Guest.CD ? Extras.NONE.withCd("dd") : Extras.NONE,
-                base ? "warm" : null,
-                base ? "mm" : null,
-                base ? "ss" : null,
-                false,
-                null,
-                wanted,
-                guest == Guest.IMAGE || guest == Guest.SNAPSHOT
-                        ? new ImageLinux(FILE, null, null, "/dev/vda", "ext4", "agent", "")
-                        : null,
-                null);
+        return ResolvedSpec.builder()
+                .name("a")
+                .memoryMib(64)
+                .cpus(Cpus.ONE)
+                .boot(new Boot(kernel, null, "", protocol, null))
+                .disks(List.of(new ResolvedSpec.Disk("cc", false, DiskLimit.NONE)))
+                .networks(List.of())
+                .extras(guest == Guest.CD ? Extras.NONE.withCd("dd") : Extras.NONE)
+                .base(base ? "warm" : null)
+                .memory(base ? "mm" : null)
+                .state(base ? "ss" : null)
+                .hypervisor(wanted)
+                .linux(
+                        guest == Guest.IMAGE || guest == Guest.SNAPSHOT
+                                ? new ImageLinux(FILE, null, null, "/dev/vda", "ext4", "agent", "")
+                                : null)
+                .build();
     }
 
     @TempDir

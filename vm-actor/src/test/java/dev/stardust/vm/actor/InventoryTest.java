@@ -17,6 +17,7 @@ import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.worker.MachineInfo;
 import java.util.ArrayList;
 import java.util.List;
@@ -24,8 +25,16 @@ import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 final class InventoryTest {
-    private static final ResolvedSpec SPEC = new ResolvedSpec(
-            "vm", 64, Cpus.ONE, Boot.TEST_GUEST, List.of(), List.of(), Extras.NONE, null, null, null, false, null);
+    private static final ResolvedSpec SPEC = ResolvedSpec.builder()
+            .name("vm")
+            .memoryMib(64)
+            .cpus(Cpus.ONE)
+            .boot(Boot.TEST_GUEST)
+            .disks(List.of())
+            .networks(List.of())
+            .extras(Extras.NONE)
+            .hypervisor(Hypervisor.AUTO)
+            .build();
 
     private static VmRecord record(VmState state, long epoch) {
         return VmRecord.of("vm", SPEC, epoch, state, "");
@@ -157,8 +166,11 @@ final class InventoryTest {
     @Test
     void restoredBackupAdoptsCurrentDisksOfHost() {
         Disk image = new Disk("image", false, null);
-        VmEntry backedUp = new VmEntry(SPEC.withSystem(List.of(image), null, null), "d", "", null, null);
-        Disk onCachedBoot = new Disk("booted", false, null, null, "image");
+        VmEntry backedUp = VmEntry.builder()
+                .spec(SPEC.withSystem(List.of(image), null, null))
+                .deployment("d")
+                .build();
+        Disk onCachedBoot = new Disk("booted", false, null, null, "image", null);
         assertEquals(backedUp, entryAfterReclaim(backedUp, onCachedBoot, 2));
         for (Disk actual : List.of(image.savedAs("larger"), new Disk("newer image", false, null))) {
             for (long epoch : List.of(1L, 2L)) {

@@ -22,6 +22,7 @@ import dev.stardust.vm.qemu.QemuSupport;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.start.HostDisks;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -56,8 +57,16 @@ class LocalVmHostTest {
 
     /** Creates a stopped VM with one file. */
     private void keep(String vm) throws IOException {
-        ResolvedSpec spec = new ResolvedSpec(
-                vm, 64, Cpus.ONE, Boot.TEST_GUEST, List.of(), List.of(), Extras.NONE, null, null, null, false, null);
+        ResolvedSpec spec = ResolvedSpec.builder()
+                .name(vm)
+                .memoryMib(64)
+                .cpus(Cpus.ONE)
+                .boot(Boot.TEST_GUEST)
+                .disks(List.of())
+                .networks(List.of())
+                .extras(Extras.NONE)
+                .hypervisor(Hypervisor.AUTO)
+                .build();
         host().save(VmRecord.of(vm, spec, 1, VmState.STOPPED, ""))
                 .toCompletableFuture()
                 .join();

@@ -9,15 +9,24 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Hypervisor;
 import java.io.IOException;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
 class VmRecordTest {
-    private static final ResolvedSpec SPEC = new ResolvedSpec(
-            "vm", 64, Cpus.ONE, Boot.TEST_GUEST, List.of(), List.of(), Extras.NONE, null, null, null, false, null);
+    private static final ResolvedSpec SPEC = ResolvedSpec.builder()
+            .name("vm")
+            .memoryMib(64)
+            .cpus(Cpus.ONE)
+            .boot(Boot.TEST_GUEST)
+            .disks(List.of())
+            .networks(List.of())
+            .extras(Extras.NONE)
+            .hypervisor(Hypervisor.AUTO)
+            .build();
     private static final VmRecord COMING =
-            VmRecord.incoming("vm", SPEC, 4, new VmRecord.Arrival("attempt-1", "boot-1"));
+            VmRecord.incoming("vm", SPEC, 4, new VmRecord.Arrival("attempt-1", "boot-1", null));
 
     @Test
     void incomingVmWithoutMarkHasNotStarted() {

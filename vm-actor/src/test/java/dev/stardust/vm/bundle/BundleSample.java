@@ -76,23 +76,25 @@ final class BundleSample implements ChunkSink, ChunkSource {
     /** Returns a saved QEMU VM with memory, a disk, a kernel and a secret. */
     ResolvedSpec vm(long seed, int count, int mostBytes) throws IOException {
         StoredFile kernel = new StoredFile(content(seed + 1, 1, mostBytes), 1, "");
-        return new ResolvedSpec(
-                "web",
-                64,
-                Cpus.ONE,
-                Boot.TEST_GUEST,
-                List.of(new ResolvedSpec.Disk(content(seed, count, mostBytes), false, DiskLimit.NONE)),
-                List.of(new ResolvedSpec.Nic("br0", "02:53:44:00:01:02", 1500, 0, List.of(), "10.0.0.2")),
-                Extras.NONE,
-                "web-1",
-                content(seed + 2, count, mostBytes),
-                content(seed + 3, 1, mostBytes),
-                false,
-                "group",
-                Hypervisor.QEMU,
-                new ImageLinux(kernel, null, null, "/dev/vda", "ext4", "agent", ""),
-                new Workload(
-                        List.of("serve"), Map.of(), null, null, Map.of("token", "/etc/token"), false, false, null));
+        return ResolvedSpec.builder()
+                .name("web")
+                .memoryMib(64)
+                .cpus(Cpus.ONE)
+                .boot(Boot.TEST_GUEST)
+                .disks(List.of(new ResolvedSpec.Disk(content(seed, count, mostBytes), false, DiskLimit.NONE)))
+                .networks(List.of(new ResolvedSpec.Nic("br0", "02:53:44:00:01:02", 1500, 0, List.of(), "10.0.0.2")))
+                .extras(Extras.NONE)
+                .base("web-1")
+                .memory(content(seed + 2, count, mostBytes))
+                .state(content(seed + 3, 1, mostBytes))
+                .spread("group")
+                .hypervisor(Hypervisor.QEMU)
+                .linux(new ImageLinux(kernel, null, null, "/dev/vda", "ext4", "agent", ""))
+                .workload(Workload.builder()
+                        .command(List.of("serve"))
+                        .secrets(Map.of("token", "/etc/token"))
+                        .build())
+                .build();
     }
 
     /** Packs a VM of this cluster. */

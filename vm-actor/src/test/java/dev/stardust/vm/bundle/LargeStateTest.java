@@ -74,7 +74,7 @@ class LargeStateTest {
                                 "a", SnapshotEntry.builder().spec(vm).made("").build()),
                         Kind.SNAPSHOTS.key("a")),
                 entry(Kind.BASES.put("a", BaseEntry.of(vm)), Kind.BASES.key("a")),
-                entry(Kind.VMS.put("a", new VmEntry(resumed, "", "", null, null)), Kind.VMS.key("a")))) {
+                entry(Kind.VMS.put("a", VmEntry.builder().spec(resumed).build()), Kind.VMS.key("a")))) {
             Roots roots = new Roots();
             roots.add(entry);
             BundleSample kept = new BundleSample();
@@ -93,19 +93,16 @@ class LargeStateTest {
     }
 
     @Test
-    void onlyALargeStateOfOurVmmNeedsNewNodes() throws IOException {
+    void onlyALargeStateOfOurVmmHasAPrefix() throws IOException {
         ResolvedSpec small = snapshot(state(65_536), Hypervisor.KVM);
         assertEquals(Blake3.hash(state(65_536)).hex(), small.state());
-        assertEquals(List.of(), HostEntry.levelsFor(small));
 
         ResolvedSpec qemu = snapshot(state(65_537), Hypervisor.QEMU);
         assertEquals(
                 65_537, ManifestStore.read(ChunkId.ofHex(qemu.state()), store).sizeBytes());
-        assertEquals(List.of(), HostEntry.levelsFor(qemu));
 
         ResolvedSpec large = snapshot(state(65_537), Hypervisor.KVM);
         assertEquals("manifest:" + qemu.state(), large.state());
-        assertEquals(List.of(HostEntry.HARDWARE_LEVEL), HostEntry.levelsFor(large));
     }
 
     @Test

@@ -72,19 +72,16 @@ class PackedVmTest {
 
     @Test
     void hostFilesAreNotReferenced() {
-        ResolvedSpec kernel = new ResolvedSpec(
-                "web",
-                64,
-                Cpus.ONE,
-                Boot.of("/boot/vmlinuz", ""),
-                List.of(),
-                List.of(),
-                Extras.NONE,
-                null,
-                null,
-                null,
-                false,
-                null);
+        ResolvedSpec kernel = ResolvedSpec.builder()
+                .name("web")
+                .memoryMib(64)
+                .cpus(Cpus.ONE)
+                .boot(Boot.of("/boot/vmlinuz", ""))
+                .disks(List.of())
+                .networks(List.of())
+                .extras(Extras.NONE)
+                .hypervisor(Hypervisor.AUTO)
+                .build();
         String why = assertThrows(ClusterException.class, () -> PackedVm.of(kernel, "", true))
                 .getMessage();
         assertTrue(why.contains("/boot/vmlinuz"), why);
@@ -182,7 +179,7 @@ class PackedVmTest {
                 List.of(new VolumeMount("db", "/db", true, 64).now(content)),
                 List.of(new VolumeMount("../db", "/db", false, 64).now(content)),
                 List.of(new VolumeMount("db", "/proc", false, 64).now(content)))) {
-            String json = new PackedVm("", packed.vm().withVolumes(wrong)).json();
+            String json = new PackedVm("", packed.vm().withVolumes(wrong), null).json();
             assertThrows(BundleException.class, () -> PackedVm.ofJson(json, "x"), wrong::toString);
         }
     }

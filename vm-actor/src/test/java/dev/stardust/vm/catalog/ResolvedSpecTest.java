@@ -29,6 +29,8 @@ final class ResolvedSpecTest {
                     List.of(new ResolvedSpec.Disk("dd", false, DiskLimit.NONE)),
                     null,
                     null,
+                    null,
+                    null,
                     null));
 
     private static VmSpec vm(String fields) {

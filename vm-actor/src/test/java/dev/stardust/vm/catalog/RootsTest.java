@@ -11,6 +11,7 @@ import dev.stardust.cluster.registry.Entry;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.StoredBootFile;
 import java.io.IOException;
 import java.lang.reflect.Field;
@@ -70,8 +71,16 @@ class RootsTest {
     void kernelFromABundleIsRetained() {
         Boot boot = Boot.of(new StoredBootFile("cd".repeat(ChunkId.BYTES), false).name(), "");
         roots.add(
-                new ResolvedSpec(
-                        "web", 64, Cpus.ONE, boot, List.of(), List.of(), Extras.NONE, null, null, null, false, null),
+                ResolvedSpec.builder()
+                        .name("web")
+                        .memoryMib(64)
+                        .cpus(Cpus.ONE)
+                        .boot(boot)
+                        .disks(List.of())
+                        .networks(List.of())
+                        .extras(Extras.NONE)
+                        .hypervisor(Hypervisor.AUTO)
+                        .build(),
                 "vms/web");
         IOException stopped = assertThrows(
                 IOException.class,

@@ -22,8 +22,16 @@ final class SpecChangeTest {
 
     private static ResolvedSpec spec(
             int memoryMib, List<ResolvedSpec.Disk> disks, List<ResolvedSpec.Nic> nics, Extras extras) {
-        return new ResolvedSpec(
-                "vm", memoryMib, Cpus.ONE, Boot.TEST_GUEST, disks, nics, extras, null, null, null, false, null);
+        return ResolvedSpec.builder()
+                .name("vm")
+                .memoryMib(memoryMib)
+                .cpus(Cpus.ONE)
+                .boot(Boot.TEST_GUEST)
+                .disks(disks)
+                .networks(nics)
+                .extras(extras)
+                .hypervisor(Hypervisor.AUTO)
+                .build();
     }
 
     private static List<ResolvedSpec.Disk> disks(String... manifests) {
@@ -56,15 +64,20 @@ final class SpecChangeTest {
         ResolvedSpec saved = spec(64, List.of(made.disks().get(0).savedAs("content")), List.of());
         ResolvedSpec savedByOlderVersion = spec(64, disks("content"), List.of());
         for (ResolvedSpec snapshot : List.of(saved, savedByOlderVersion)) {
-            VmEntry restored = new VmEntry(made, "d", "", null, null).back(snapshot, "s");
+            VmEntry restored =
+                    VmEntry.builder().spec(made).deployment("d").build().back(snapshot, "s");
             assertFalse(SpecChange.hasOtherImages(restored, made));
             assertTrue(SpecChange.hasOtherImages(restored, rebuilt));
         }
-        VmEntry onOldImage = new VmEntry(rebuilt, "d", "", null, null).back(saved, "s");
+        VmEntry onOldImage =
+                VmEntry.builder().spec(rebuilt).deployment("d").build().back(saved, "s");
         assertTrue(SpecChange.hasOtherImages(onOldImage, rebuilt));
         assertEquals(
                 disks("content"),
-                new SnapshotEntry(saved, "", null, null, 0, 0)
+                SnapshotEntry.builder()
+                        .spec(saved)
+                        .made("")
+                        .build()
                         .another("s", "copy")
                         .disks());
     }
@@ -73,7 +86,7 @@ final class SpecChangeTest {
     void snapshotsNameTheImageOfVmsSavedOrRestoredByOlderVersions() {
         ResolvedSpec made = spec(64, disks("image"), List.of());
         ResolvedSpec savedByOlderVersion = spec(64, disks("content"), List.of());
-        VmEntry created = new VmEntry(made, "d", "", null, null);
+        VmEntry created = VmEntry.builder().spec(made).deployment("d").build();
         assertFalse(
                 SpecChange.hasOtherImages(created.back(savedByOlderVersion, "s").spec(), made));
 
@@ -89,7 +102,11 @@ final class SpecChangeTest {
     void differencesUseDeploymentFileFieldNames() {
         ResolvedSpec before = spec(64, disks("a"), List.of());
         assertEquals(List.of(), SpecChange.differences(before, spec(64, disks("a"), List.of())));
-        Extras withRng = new Extras(Map.of("rng", BooleanNode.TRUE), List.of());
+        Extras withRng = Extras.builder()
+                .devices(Map.of("rng", BooleanNode.TRUE))
+                .volumes(List.of())
+                .folders(List.of())
+                .build();
         ResolvedSpec after = spec(128, disks("a"), List.of(nic(null, null)), withRng);
         assertEquals(List.of("memory", "networks", "rng"), SpecChange.differences(before, after));
     }
@@ -98,7 +115,8 @@ final class SpecChangeTest {
     void savedStateIsReportedAsOneDifference() {
         ResolvedSpec booted = spec(64, disks("a"), List.of());
         ResolvedSpec saved = booted.saved(disks("a"), List.of(), "ram", "devices");
-        ResolvedSpec restored = new SnapshotEntry(saved, "", null, null, 0, 0).back("before");
+        ResolvedSpec restored =
+                SnapshotEntry.builder().spec(saved).made("").build().back("before");
         assertEquals(List.of("saved memory"), SpecChange.differences(restored, booted));
         assertEquals(List.of("base"), SpecChange.differences(booted, restored));
     }

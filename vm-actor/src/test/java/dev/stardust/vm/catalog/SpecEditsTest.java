@@ -8,6 +8,7 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.vm.network.PortForward;
 import dev.stardust.vm.spec.DeploymentSpec;
 import dev.stardust.vm.spec.FolderMount;
+import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.SpecException;
 import dev.stardust.vm.spec.VmSpec;
 import dev.stardust.vm.spec.VolumeMount;
@@ -24,19 +25,16 @@ final class SpecEditsTest {
         VmSpec said = DeploymentSpec.parse("f.yaml", "{name: d, vms: [{name: web, " + fields + "}]}")
                 .vms()
                 .get(0);
-        return new ResolvedSpec(
-                        "web",
-                        said.memoryMib(),
-                        said.cpus(),
-                        said.boot(),
-                        List.of(),
-                        List.of(),
-                        said.extras(),
-                        null,
-                        null,
-                        null,
-                        false,
-                        null)
+        return ResolvedSpec.builder()
+                .name("web")
+                .memoryMib(said.memoryMib())
+                .cpus(said.cpus())
+                .boot(said.boot())
+                .disks(List.of())
+                .networks(List.of())
+                .extras(said.extras())
+                .hypervisor(Hypervisor.AUTO)
+                .build()
                 .withSystem(List.of(DISK), new ImageLinux(null, null, null, "", "", "", ""), said.workload());
     }
 

@@ -9,13 +9,22 @@ import dev.stardust.vm.catalog.StartSource.Restore;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Hypervisor;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
 
 final class StartSourceTest {
-    private static final ResolvedSpec VM = new ResolvedSpec(
-            "vm", 64, Cpus.ONE, Boot.TEST_GUEST, List.of(), List.of(), Extras.NONE, null, null, null, false, null);
+    private static final ResolvedSpec VM = ResolvedSpec.builder()
+            .name("vm")
+            .memoryMib(64)
+            .cpus(Cpus.ONE)
+            .boot(Boot.TEST_GUEST)
+            .disks(List.of())
+            .networks(List.of())
+            .extras(Extras.NONE)
+            .hypervisor(Hypervisor.AUTO)
+            .build();
     private static final SavedState SAVED = new SavedState("aa", "bb");
     private static final ResolvedSpec SNAPSHOT = VM.saved(List.of(), List.of(), "aa", "bb");
 

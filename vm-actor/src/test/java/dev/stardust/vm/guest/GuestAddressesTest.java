@@ -9,6 +9,7 @@ import dev.stardust.vm.catalog.ResolvedSpec.Nic;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Hypervisor;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -18,19 +19,17 @@ final class GuestAddressesTest {
     private static final Nic NAT = new Nic(null, null, 1500, 0, List.of(), null);
 
     private static ResolvedSpec vm(String id, Nic... nics) {
-        return new ResolvedSpec(
-                        "web",
-                        64,
-                        Cpus.ONE,
-                        Boot.TEST_GUEST,
-                        List.of(),
-                        List.of(nics),
-                        Extras.NONE,
-                        null,
-                        null,
-                        null,
-                        false,
-                        "")
+        return ResolvedSpec.builder()
+                .name("web")
+                .memoryMib(64)
+                .cpus(Cpus.ONE)
+                .boot(Boot.TEST_GUEST)
+                .disks(List.of())
+                .networks(List.of(nics))
+                .extras(Extras.NONE)
+                .spread("")
+                .hypervisor(Hypervisor.AUTO)
+                .build()
                 .withId(id);
     }
 

@@ -85,26 +85,26 @@ public class GuestAgentsTest {
     public static ResolvedSpec spec(Workload workload) {
         ImageLinux linux =
                 workload == null ? null : new ImageLinux(null, null, null, "/dev/vda", "ext4", ImageBoot.AGENT, "");
-        return new ResolvedSpec(
-                "web",
-                64,
-                Cpus.ONE,
-                Boot.TEST_GUEST,
-                List.of(),
-                List.of(),
-                Extras.NONE,
-                null,
-                null,
-                null,
-                false,
-                null,
-                Hypervisor.AUTO,
-                linux,
-                workload);
+        return ResolvedSpec.builder()
+                .name("web")
+                .memoryMib(64)
+                .cpus(Cpus.ONE)
+                .boot(Boot.TEST_GUEST)
+                .disks(List.of())
+                .networks(List.of())
+                .extras(Extras.NONE)
+                .hypervisor(Hypervisor.AUTO)
+                .linux(linux)
+                .workload(workload)
+                .build();
     }
 
     private static Workload workload(Map<String, String> secrets, HealthCheck health) {
-        return new Workload(List.of("serve"), Map.of(), null, null, secrets, false, false, health);
+        return Workload.builder()
+                .command(List.of("serve"))
+                .secrets(secrets)
+                .health(health)
+                .build();
     }
 
     private <T> T next(BlockingQueue<T> queue) throws InterruptedException {
@@ -210,15 +210,15 @@ public class GuestAgentsTest {
 
     @Test
     void runsHealthCommandLikeWorkloadAndBuiltInProbeAsRoot() {
-        Function<String, GuestCommand> check = program -> GuestAgents.healthCommand(new Workload(
-                List.of("serve"),
-                Map.of("V", "1"),
-                "/app",
-                "www",
-                Map.of(),
-                true,
-                true,
-                new HealthCheck(List.of(program), 1, 5, 1)));
+        Function<String, GuestCommand> check = program -> GuestAgents.healthCommand(Workload.builder()
+                .command(List.of("serve"))
+                .variables(Map.of("V", "1"))
+                .folder("/app")
+                .user("www")
+                .terminal(true)
+                .input(true)
+                .health(new HealthCheck(List.of(program), 1, 5, 1))
+                .build());
         assertEquals(
                 new GuestCommand(List.of("check"), Map.of("V", "1"), "/app", "www", null, false), check.apply("check"));
         assertEquals(GuestCommand.of(HealthCheck.BUILT_IN), check.apply(HealthCheck.BUILT_IN));

@@ -11,7 +11,6 @@ import dev.stardust.vm.spec.Workload;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
@@ -55,7 +54,7 @@ class ResumedSessionsTest {
             }
         });
         eventually("the agent listens", () -> ListeningSockets.has(socket));
-        Workload main = new Workload(List.of("sleep", "1000"), Map.of(), null, null, Map.of(), false, false, null);
+        Workload main = Workload.builder().command(List.of("sleep", "1000")).build();
         guests.agents().vmRunning("web", GuestAgentsTest.spec(main), GuestAddresses.NONE);
     }
 

@@ -22,25 +22,20 @@ import org.junit.jupiter.api.Test;
 
 class RestartReasonsTest {
     private static final VolumeMount VOLUME = new VolumeMount("data", "/srv/data", false, 0);
-    private static final ResolvedSpec WANTED = new ResolvedSpec(
-            "web",
-            256,
-            Cpus.ONE,
-            Boot.TEST_GUEST,
-            List.of(new ResolvedSpec.Disk("cc", false, DiskLimit.NONE)),
-            List.of(),
-            Extras.NONE,
-            null,
-            null,
-            null,
-            false,
-            null,
-            Hypervisor.AUTO,
-            new ImageLinux(new StoredFile("aa", 1, "bb"), null, null, "/dev/vda", "ext4", "agent", ""),
-            null);
+    private static final ResolvedSpec WANTED = ResolvedSpec.builder()
+            .name("web")
+            .memoryMib(256)
+            .cpus(Cpus.ONE)
+            .boot(Boot.TEST_GUEST)
+            .disks(List.of(new ResolvedSpec.Disk("cc", false, DiskLimit.NONE)))
+            .networks(List.of())
+            .extras(Extras.NONE)
+            .hypervisor(Hypervisor.AUTO)
+            .linux(new ImageLinux(new StoredFile("aa", 1, "bb"), null, null, "/dev/vda", "ext4", "agent", ""))
+            .build();
 
     private static ResolvedSpec running(ResolvedSpec spec) {
-        return BootHardware.assign(spec, true).on(Hypervisor.QEMU);
+        return BootHardware.assign(spec).on(Hypervisor.QEMU);
     }
 
     private static Set<String> fields(ResolvedSpec before, ResolvedSpec after) {
@@ -64,7 +59,7 @@ class RestartReasonsTest {
 
     @Test
     void aVmOfAnOlderVersionNeedsOneRestart() {
-        ResolvedSpec older = BootHardware.assign(WANTED, false).on(Hypervisor.KVM);
+        ResolvedSpec older = WANTED.withHardware(null).on(Hypervisor.KVM);
         assertEquals(Map.of(), RestartReasons.of(older, WANTED));
         assertTrue(RestartReasons.of(older, WANTED.sized(2, 256)).get("cpus").contains("needs one restart"));
     }

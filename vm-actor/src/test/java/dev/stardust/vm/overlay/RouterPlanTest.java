@@ -33,7 +33,13 @@ class RouterPlanTest {
                 FIRST + number,
                 host,
                 new ClusterInterface(List.of("shop"), null, null, published, null),
-                service);
+                service,
+                List.of(),
+                false,
+                null,
+                false,
+                "",
+                false);
     }
 
     private static RouterPlan plan(

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 class TunnelTest {
     private static Op host(String name, String address, int level) {
         return Kind.HOSTS.put(
-                name, new HostEntry(name, HostAddress.ofPortBase(address, 7700), 1024, 2, null, false, 2, true, level));
+                name, new HostEntry(name, HostAddress.ofPortBase(address, 7700), 1024, 2, null, false, level));
     }
 
     private static Op host(String name, String address) {

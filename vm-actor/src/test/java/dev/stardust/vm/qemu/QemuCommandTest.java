@@ -30,7 +30,7 @@ class QemuCommandTest {
     private static final MachineSpec PLAIN = MachineSpec.of("a", 64, FOLDER.resolve("serial.log"));
 
     private static QemuSpec spec(MachineSpec machine) {
-        return new QemuSpec(machine, FOLDER, List.of());
+        return new QemuSpec(machine, FOLDER, List.of(), null, null);
     }
 
     private static final BlockBackend NO_DISK = (BlockBackend) Proxy.newProxyInstance(
@@ -154,7 +154,9 @@ class QemuCommandTest {
                 List.of(
                         new Nic("sd1t0", null, "02:53:44:00:00:02", 1500, 0).ofQemu(0),
                         Nic.madeUp(1, "02:53:44:00:00:03", 1400, List.of(new PortForward(8080, 80)))
-                                .ofQemu(1)));
+                                .ofQemu(1)),
+                null,
+                null);
         List<String> words = words(spec);
         assertEquals(
                 List.of("tap,id=net-0,ifname=sd1t0,script=no,downscript=no", "user,id=net-1,ipv6=off"),
@@ -201,7 +203,7 @@ class QemuCommandTest {
     void drivesComeBeforeOtherDevicesAndTheAgentHasAPort() {
         QemuPart plain = QemuPart.of("a", "-device", "a-pci");
         QemuPart drive = QemuPart.of("b", "-device", "b-pci,drive=b").drive(NO_DISK);
-        List<String> words = words(new QemuSpec(PLAIN, FOLDER, List.of(plain, drive)));
+        List<String> words = words(new QemuSpec(PLAIN, FOLDER, List.of(plain, drive), null, null));
         assertTrue(any(words, "-blockdev", "driver=nbd,node-name=b,"), words::toString);
         assertTrue(words.indexOf("b-pci,drive=b") < words.indexOf("a-pci"), words::toString);
         assertTrue(any(words, "-chardev", "socket,id=agent,path=agent.sock,server=on,wait=off"), words::toString);

@@ -72,8 +72,8 @@ class QemuMachineTest {
     }
 
     private QemuMachine machine(MachineSpec spec) throws IOException {
-        QemuSpec whole = new QemuSpec(spec, spec.serialLog().getParent(), List.of());
-        QemuHost host = new QemuHost(Accelerator.TCG, Blake3::hashPages, null, processes::add);
+        QemuSpec whole = new QemuSpec(spec, spec.serialLog().getParent(), List.of(), null, null);
+        QemuHost host = new QemuHost(Accelerator.TCG, Blake3::hashPages, null, processes::add, false);
         QemuMachine machine = QemuMachine.create(whole, List.of(), phases::add, host);
         machines.add(machine);
         return machine;
@@ -403,10 +403,14 @@ class QemuMachineTest {
         MachineSpec spec = spec("bad");
         QemuMachine machine = QemuMachine.create(
                 new QemuSpec(
-                        spec, spec.serialLog().getParent(), List.of(QemuPart.of("odd", "-device", "no-such-device"))),
+                        spec,
+                        spec.serialLog().getParent(),
+                        List.of(QemuPart.of("odd", "-device", "no-such-device")),
+                        null,
+                        null),
                 List.of(),
                 phases::add,
-                new QemuHost(Accelerator.TCG, Blake3::hashPages, null, processes::add));
+                new QemuHost(Accelerator.TCG, Blake3::hashPages, null, processes::add, false));
         machines.add(machine);
         machine.memoryToFill().putU8(0, 1);
         String text = assertThrows(MachineException.class, machine::expectState).getMessage();

@@ -139,22 +139,15 @@ class BootVerifierTest {
         Extras extras = Extras.builder()
                 .persistentMemory(new PersistentMemory(8, 8, 0, false, 1, secureBoot, null))
                 .build();
-        return new ResolvedSpec(
-                "cache",
-                128,
-                Cpus.ONE,
-                Boot.TEST_GUEST,
-                List.of(),
-                null,
-                extras,
-                null,
-                null,
-                null,
-                false,
-                null,
-                null,
-                linux,
-                null);
+        return ResolvedSpec.builder()
+                .name("cache")
+                .memoryMib(128)
+                .cpus(Cpus.ONE)
+                .boot(Boot.TEST_GUEST)
+                .disks(List.of())
+                .extras(extras)
+                .linux(linux)
+                .build();
     }
 
     private void assertTrusted(ResolvedSpec spec) throws IOException {

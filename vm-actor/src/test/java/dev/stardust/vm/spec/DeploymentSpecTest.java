@@ -10,6 +10,7 @@ import com.fasterxml.jackson.databind.node.TextNode;
 import dev.stardust.hypervisor.kvm.CpuTemplate;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.network.PortForward;
+import dev.stardust.vm.upgrade.OldValues;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -78,52 +79,45 @@ class DeploymentSpecTest {
                 List.of("web-1", "web-2", "db"),
                 spec.vms().stream().map(VmSpec::name).toList());
         assertEquals(
-                new VmSpec(
-                        "web-2",
-                        null,
-                        256,
-                        new Cpus(1, CpuTemplate.X86_64_V3),
-                        Boot.of(null, "fill_mib=16 rate_mibs=2"),
-                        List.of(
-                                new VmSpec.Disk("debian", false, DiskLimit.NONE),
-                                new VmSpec.Disk("data", true, new DiskLimit(100, 2000))),
-                        List.of(),
-                        Extras.NONE,
-                        true,
-                        Map.of("tier", "front", "n", "1"),
-                        "demo/web",
-                        Hypervisor.AUTO,
-                        Workload.OF_IMAGE),
+                VmSpec.builder()
+                        .name("web-2")
+                        .memoryMib(256)
+                        .cpus(new Cpus(1, CpuTemplate.X86_64_V3))
+                        .boot(Boot.of(null, "fill_mib=16 rate_mibs=2"))
+                        .disks(List.of(
+                                new VmSpec.Disk("debian", false, DiskLimit.NONE, null),
+                                new VmSpec.Disk("data", true, new DiskLimit(100, 2000), null)))
+                        .strict(true)
+                        .labels(Map.of("tier", "front", "n", "1"))
+                        .spread("demo/web")
+                        .replicaGroup(OldValues.replicaGroup("web-2"))
+                        .build(),
                 spec.vms().get(1));
         assertEquals(
-                new VmSpec(
-                        "db",
-                        "warm",
-                        0,
-                        Cpus.ONE,
-                        Boot.of("/boot/guest.elf", ""),
-                        List.of(),
-                        List.of(
+                VmSpec.builder()
+                        .name("db")
+                        .base("warm")
+                        .boot(Boot.of("/boot/guest.elf", ""))
+                        .networks(List.of(
                                 new VmSpec.Network(
                                         null,
                                         "02:53:44:00:01:02",
                                         1500,
                                         100,
                                         List.of(new PortForward(8080, 80), new PortForward(22022, 22))),
-                                new VmSpec.Network("br0", null, 9000, 0, List.of())),
-                        new Extras(
-                                Map.of(
+                                new VmSpec.Network("br0", null, 9000, 0, List.of())))
+                        .extras(Extras.builder()
+                                .devices(Map.of(
                                         "rng", BooleanNode.TRUE,
                                         "vsock", BooleanNode.TRUE,
                                         "balloon", BooleanNode.TRUE,
                                         "cd", TextNode.valueOf("debian-iso"),
-                                        "terminal", BooleanNode.TRUE),
-                                List.of()),
-                        false,
-                        Map.of(),
-                        null,
-                        Hypervisor.AUTO,
-                        Workload.OF_IMAGE),
+                                        "terminal", BooleanNode.TRUE))
+                                .volumes(List.of())
+                                .folders(List.of())
+                                .build())
+                        .replicaGroup(OldValues.replicaGroup("db"))
+                        .build(),
                 spec.vms().get(2));
     }
 

@@ -30,16 +30,17 @@ class RulesTest {
     @Test
     void allRulesAreRead() {
         assertEquals(
-                new Rules(
-                        Rules.Restart.ON_FAILURE,
-                        3,
-                        Rules.Origin.HOST,
-                        true,
-                        7,
-                        Map.of("zone", "a"),
-                        Map.of("disk", "ssd"),
-                        "db",
-                        true),
+                Rules.builder()
+                        .restart(Rules.Restart.ON_FAILURE)
+                        .tries(3)
+                        .from(Rules.Origin.HOST)
+                        .stays(true)
+                        .priority(7)
+                        .require(Map.of("zone", "a"))
+                        .prefer(Map.of("disk", "ssd"))
+                        .with("db")
+                        .apart(true)
+                        .build(),
                 rules("restart: 'on-failure:3', restartFrom: host, rebalance: false, priority: 7,"
                         + " placement: {require: {zone: a}, prefer: {disk: ssd}, with: db, apart: true}"));
         assertEquals(

@@ -28,7 +28,7 @@ class SharedVolumeFieldsTest {
                                 .map(stage -> stage.stream().map(VmSpec::name).toList())
                                 .toList());
         assertEquals(
-                List.of(new VolumeMount("shop-media", "/export/volume", false, 1024, null, null, true)),
+                List.of(new VolumeMount("shop-media", "/export/volume", false, 1024, null, null, true, null)),
                 vms.get(0).extras().volumes());
         assertEquals(
                 List.of(new SharedMount("shop-media", "shop-media-nfs", "/media", "a/b", true, false)),

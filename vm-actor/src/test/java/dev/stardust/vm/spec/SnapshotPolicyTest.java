@@ -90,7 +90,7 @@ class SnapshotPolicyTest {
             })
     void memoryNeedsBothDevicesAndCpuState(String fields, boolean memory, Boolean reports) {
         assertEquals(
-                new Keeping(false, !memory, 0, null, reports, null, null),
+                new Keeping(false, !memory, 0, null, reports, null, null, null),
                 policy("every: 1h, " + fields).how());
     }
 }

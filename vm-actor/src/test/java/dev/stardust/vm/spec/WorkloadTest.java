@@ -14,18 +14,11 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 class WorkloadTest {
     /** The workload of an image whose entry point has two elements. */
-    private static final Workload IMAGE = new Workload(
-            List.of("/bin/app", "--serve", "80"),
-            Map.of(),
-            null,
-            null,
-            Map.of(),
-            false,
-            false,
-            null,
-            null,
-            2,
-            GuestSetup.stoppedBy(3));
+    private static final Workload IMAGE = Workload.builder()
+            .command(List.of("/bin/app", "--serve", "80"))
+            .entrypoint(2)
+            .setup(GuestSetup.stoppedBy(3))
+            .build();
 
     private static VmSpec vm(String fields) {
         return DeploymentSpec.parse("f", "name: d\nvms:\n- {name: a, " + fields + "}")
@@ -52,7 +45,7 @@ class WorkloadTest {
 
     @Test
     void anImageOfAnOlderVersionHasNoEntryPoint() {
-        Workload old = new Workload(List.of("a", "b"), Map.of(), null, null, Map.of(), false, false, null);
+        Workload old = Workload.builder().command(List.of("a", "b")).build();
         assertEquals(
                 List.of("c"), vm("image: i, args: [c]").workload().over(old).command());
     }

@@ -12,14 +12,24 @@ import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Hypervisor;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
 final class BootCacheTest {
     private static ResolvedSpec on(String manifest) {
         List<ResolvedSpec.Disk> disks = List.of(new ResolvedSpec.Disk(manifest, false, null));
-        return new ResolvedSpec(
-                "web", 64, Cpus.ONE, Boot.TEST_GUEST, disks, List.of(), Extras.NONE, null, null, null, false, "");
+        return ResolvedSpec.builder()
+                .name("web")
+                .memoryMib(64)
+                .cpus(Cpus.ONE)
+                .boot(Boot.TEST_GUEST)
+                .disks(disks)
+                .networks(List.of())
+                .extras(Extras.NONE)
+                .spread("")
+                .hypervisor(Hypervisor.AUTO)
+                .build();
     }
 
     private static boolean mayShareBoot(VmEntry entry) {
@@ -30,7 +40,7 @@ final class BootCacheTest {
 
     @Test
     void aVmOnItsOwnSavedDisksUsesNoCachedBoot() {
-        VmEntry created = new VmEntry(on("image"), "", "", null, null);
+        VmEntry created = VmEntry.builder().spec(on("image")).build();
         VmEntry moved = created.back(on("saved"), "");
 
         assertTrue(mayShareBoot(created));

@@ -15,6 +15,7 @@ import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.DiskLimit;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Hypervisor;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -33,8 +34,16 @@ class BootFilesTest {
     void copiesBiosIntoVmDirectory() throws IOException {
         Boot bios = new Boot(null, null, null, BootSpec.Protocol.BIOS, null);
         Extras withCd = Extras.NONE.withCd("ab12");
-        ResolvedSpec spec =
-                new ResolvedSpec("pc", 64, Cpus.ONE, bios, List.of(), List.of(), withCd, null, null, null, false, null);
+        ResolvedSpec spec = ResolvedSpec.builder()
+                .name("pc")
+                .memoryMib(64)
+                .cpus(Cpus.ONE)
+                .boot(bios)
+                .disks(List.of())
+                .networks(List.of())
+                .extras(withCd)
+                .hypervisor(Hypervisor.AUTO)
+                .build();
         Boot started = new BootFiles(folder, null).prepare(spec, folder, null);
         Path copy = folder.resolve("BIOS");
         assertEquals(bios.withFiles(copy.toString(), null), started);
@@ -42,7 +51,16 @@ class BootFilesTest {
     }
 
     private static ResolvedSpec spec(String name, Boot boot, Extras extras) {
-        return new ResolvedSpec(name, 64, Cpus.ONE, boot, List.of(), List.of(), extras, null, null, null, false, null);
+        return ResolvedSpec.builder()
+                .name(name)
+                .memoryMib(64)
+                .cpus(Cpus.ONE)
+                .boot(boot)
+                .disks(List.of())
+                .networks(List.of())
+                .extras(extras)
+                .hypervisor(Hypervisor.AUTO)
+                .build();
     }
 
     private Path file(String name) throws IOException {

@@ -39,7 +39,7 @@ final class BootKeyTest {
     }
 
     private static String key(ResolvedSpec vm) throws IOException {
-        return BootKey.ofKernel(BootHardware.assign(vm, true), "tcg");
+        return BootKey.ofKernel(BootHardware.assign(vm), "tcg");
     }
 
     @Test
@@ -83,6 +83,6 @@ final class BootKeyTest {
         assertEquals(
                 windowMib,
                 DaxWindows.roundedMib(
-                        layersMib, BootHardware.assign(DB, true).extras().hardware()));
+                        layersMib, BootHardware.assign(DB).extras().hardware()));
     }
 }

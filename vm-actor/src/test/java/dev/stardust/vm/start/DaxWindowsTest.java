@@ -92,26 +92,23 @@ class DaxWindowsTest {
     }
 
     private static ResolvedSpec vm(ChunkId disk, int memoryMib, boolean strict) {
-        return new ResolvedSpec(
-                "web",
-                memoryMib,
-                Cpus.ONE,
-                Boot.TEST_GUEST,
-                List.of(new ResolvedSpec.Disk(disk.hex(), false, DiskLimit.NONE)),
-                List.of(),
-                Extras.NONE,
-                null,
-                null,
-                null,
-                strict,
-                null,
-                Hypervisor.AUTO,
-                new ImageLinux(new StoredFile("aa", 1, "bb"), null, null, "/dev/vda", ImageBoot.LAYERS, "agent", ""),
-                null);
+        return ResolvedSpec.builder()
+                .name("web")
+                .memoryMib(memoryMib)
+                .cpus(Cpus.ONE)
+                .boot(Boot.TEST_GUEST)
+                .disks(List.of(new ResolvedSpec.Disk(disk.hex(), false, DiskLimit.NONE)))
+                .networks(List.of())
+                .extras(Extras.NONE)
+                .strict(strict)
+                .hypervisor(Hypervisor.AUTO)
+                .linux(new ImageLinux(
+                        new StoredFile("aa", 1, "bb"), null, null, "/dev/vda", ImageBoot.LAYERS, "agent", ""))
+                .build();
     }
 
     private ResolvedSpec booted(ResolvedSpec vm) {
-        return windows.assign(BootHardware.assign(vm, true), false);
+        return windows.assign(BootHardware.assign(vm), false);
     }
 
     @Test

@@ -23,22 +23,17 @@ class KernelCommandLineTest {
 
     /** Returns the spec of a VM that boots from an image. */
     private static ResolvedSpec spec(StoredFile initrd, String init, String imagesWords, String own, boolean readOnly) {
-        return new ResolvedSpec(
-                "web",
-                256,
-                Cpus.ONE,
-                new Boot(null, null, own, BootSpec.Protocol.AUTO, null),
-                List.of(new ResolvedSpec.Disk("cc", readOnly, DiskLimit.NONE)),
-                List.of(),
-                Extras.NONE,
-                null,
-                null,
-                null,
-                false,
-                null,
-                Hypervisor.AUTO,
-                new ImageLinux(FILE, initrd, null, "/dev/vda", "ext4", init, imagesWords),
-                null);
+        return ResolvedSpec.builder()
+                .name("web")
+                .memoryMib(256)
+                .cpus(Cpus.ONE)
+                .boot(new Boot(null, null, own, BootSpec.Protocol.AUTO, null))
+                .disks(List.of(new ResolvedSpec.Disk("cc", readOnly, DiskLimit.NONE)))
+                .networks(List.of())
+                .extras(Extras.NONE)
+                .hypervisor(Hypervisor.AUTO)
+                .linux(new ImageLinux(FILE, initrd, null, "/dev/vda", "ext4", init, imagesWords))
+                .build();
     }
 
     @Test
@@ -85,22 +80,17 @@ class KernelCommandLineTest {
     @Test
     void omitsUnknownValues() {
         ResolvedSpec known = spec(null, "agent", "", "", false);
-        ResolvedSpec bare = new ResolvedSpec(
-                "web",
-                256,
-                Cpus.ONE,
-                known.boot(),
-                known.disks(),
-                List.of(),
-                Extras.NONE,
-                null,
-                null,
-                null,
-                false,
-                null,
-                Hypervisor.AUTO,
-                new ImageLinux(FILE, null, null, "/dev/vda", null, null, null),
-                null);
+        ResolvedSpec bare = ResolvedSpec.builder()
+                .name("web")
+                .memoryMib(256)
+                .cpus(Cpus.ONE)
+                .boot(known.boot())
+                .disks(known.disks())
+                .networks(List.of())
+                .extras(Extras.NONE)
+                .hypervisor(Hypervisor.AUTO)
+                .linux(new ImageLinux(FILE, null, null, "/dev/vda", null, null, null))
+                .build();
         assertEquals(FIRST + "stardust.root=/dev/vda", KernelCommandLine.of(bare, null));
     }
 }

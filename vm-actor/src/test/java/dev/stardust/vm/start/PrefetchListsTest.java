@@ -20,6 +20,7 @@ import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.DiskLimit;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Hypervisor;
 import java.io.IOException;
 import java.lang.reflect.Proxy;
 import java.nio.ByteBuffer;
@@ -90,8 +91,16 @@ class PrefetchListsTest {
                     () -> assertFalse(state.get("first-reads/" + image.root()).isEmpty()));
             List<ResolvedSpec.Disk> disks =
                     List.of(new ResolvedSpec.Disk(image.root().hex(), false, DiskLimit.NONE));
-            reads.prefetch(new ResolvedSpec(
-                    "vm", 64, Cpus.ONE, Boot.TEST_GUEST, disks, List.of(), Extras.NONE, null, null, null, false, null));
+            reads.prefetch(ResolvedSpec.builder()
+                    .name("vm")
+                    .memoryMib(64)
+                    .cpus(Cpus.ONE)
+                    .boot(Boot.TEST_GUEST)
+                    .disks(disks)
+                    .networks(List.of())
+                    .extras(Extras.NONE)
+                    .hypervisor(Hypervisor.AUTO)
+                    .build());
             assertEquals(List.of(image.manifest().id(9), image.manifest().id(2)), brought.get());
         }
     }

@@ -7,6 +7,7 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Hypervisor;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -58,8 +59,16 @@ class SpareGuestsTest {
     }
 
     private CompletableFuture<Optional<String>> startTaking(String vm, String workerGroup) {
-        ResolvedSpec spec = new ResolvedSpec(
-                vm, 64, Cpus.ONE, Boot.TEST_GUEST, List.of(), List.of(), Extras.NONE, null, null, null, false, null);
+        ResolvedSpec spec = ResolvedSpec.builder()
+                .name(vm)
+                .memoryMib(64)
+                .cpus(Cpus.ONE)
+                .boot(Boot.TEST_GUEST)
+                .disks(List.of())
+                .networks(List.of())
+                .extras(Extras.NONE)
+                .hypervisor(Hypervisor.AUTO)
+                .build();
         return spares.take(new PlacedVm(vm, 1, spec, () -> null, null, workerGroup))
                 .toCompletableFuture();
     }

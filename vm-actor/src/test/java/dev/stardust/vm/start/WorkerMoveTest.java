@@ -19,6 +19,7 @@ import dev.stardust.vm.qemu.Accelerator;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.worker.CreateMachine;
 import dev.stardust.vm.worker.Devices;
 import dev.stardust.vm.worker.DiskFiles;
@@ -52,19 +53,16 @@ class WorkerMoveTest {
     private static final PlacedVm VM = new PlacedVm(
             "a",
             1,
-            new ResolvedSpec(
-                    "a",
-                    MEMORY_MIB,
-                    Cpus.ONE,
-                    Boot.TEST_GUEST,
-                    List.of(),
-                    List.of(),
-                    Extras.NONE,
-                    null,
-                    null,
-                    null,
-                    false,
-                    null),
+            ResolvedSpec.builder()
+                    .name("a")
+                    .memoryMib(MEMORY_MIB)
+                    .cpus(Cpus.ONE)
+                    .boot(Boot.TEST_GUEST)
+                    .disks(List.of())
+                    .networks(List.of())
+                    .extras(Extras.NONE)
+                    .hypervisor(Hypervisor.AUTO)
+                    .build(),
             () -> null);
 
     @TempDir
@@ -128,18 +126,18 @@ class WorkerMoveTest {
     }
 
     private CreateMachine request(Boot boot, Devices devices, DiskFiles... disks) {
-        return new CreateMachine(
-                "a",
-                1,
-                MEMORY_MIB,
-                Cpus.ONE,
-                boot,
-                null,
-                data.resolve("vms/a/serial.log").toString(),
-                List.of(disks),
-                devices,
-                Accelerator.TCG,
-                "");
+        return CreateMachine.builder()
+                .vm("a")
+                .epoch(1)
+                .memoryMib(MEMORY_MIB)
+                .cpus(Cpus.ONE)
+                .boot(boot)
+                .serialLog(data.resolve("vms/a/serial.log").toString())
+                .disks(List.of(disks))
+                .devices(devices)
+                .qemu(Accelerator.TCG)
+                .tag("")
+                .build();
     }
 
     @AfterEach

@@ -100,7 +100,17 @@ class DiskOwnersTest {
     private String create(String vm, List<DiskFiles> disks) {
         String log = data.resolve("vms").resolve(vm).resolve("serial.log").toString();
         return await(workers.create(
-                        new CreateMachine(vm, 1, 8, Cpus.ONE, null, null, log, disks, Devices.NONE, ""), true))
+                        CreateMachine.builder()
+                                .vm(vm)
+                                .epoch(1)
+                                .memoryMib(8)
+                                .cpus(Cpus.ONE)
+                                .serialLog(log)
+                                .disks(disks)
+                                .devices(Devices.NONE)
+                                .tag("")
+                                .build(),
+                        true))
                 .workerId();
     }
 

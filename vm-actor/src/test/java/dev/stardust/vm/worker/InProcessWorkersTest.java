@@ -53,17 +53,17 @@ class InProcessWorkersTest {
                 KvmMachine.class.getResourceAsStream("/dev/stardust/hypervisor/guest/test-guest.elf")) {
             Files.copy(guest, kernel);
         }
-        return new CreateMachine(
-                "a",
-                1,
-                16,
-                Cpus.ONE,
-                Boot.of(kernel.toString(), "hb_ms=100"),
-                null,
-                log().toString(),
-                List.of(),
-                Devices.NONE,
-                "");
+        return CreateMachine.builder()
+                .vm("a")
+                .epoch(1)
+                .memoryMib(16)
+                .cpus(Cpus.ONE)
+                .boot(Boot.of(kernel.toString(), "hb_ms=100"))
+                .serialLog(log().toString())
+                .disks(List.of())
+                .devices(Devices.NONE)
+                .tag("")
+                .build();
     }
 
     private Path log() {

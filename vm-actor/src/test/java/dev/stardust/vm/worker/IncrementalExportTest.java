@@ -75,18 +75,17 @@ class IncrementalExportTest {
                     }
                     return null;
                 });
-        CreateMachine spec = new CreateMachine(
-                "a",
-                1,
-                BYTES >> 20,
-                Cpus.ONE,
-                null,
-                Objects.toString(base, null),
-                folder.resolve("serial.log").toString(),
-                List.of(),
-                Devices.NONE,
-                null,
-                "");
+        CreateMachine spec = CreateMachine.builder()
+                .vm("a")
+                .epoch(1)
+                .memoryMib(BYTES >> 20)
+                .cpus(Cpus.ONE)
+                .base(Objects.toString(base, null))
+                .serialLog(folder.resolve("serial.log").toString())
+                .disks(List.of())
+                .devices(Devices.NONE)
+                .tag("")
+                .build();
         vm = new HostedMachine(spec, BuiltMachine.of(machine, List.of(), null));
     }
 

@@ -532,17 +532,17 @@ class KvmWorkerTest {
 
     private static CreateMachine spec(String vm, Path kernel, String commandLine, Devices devices, DiskFiles... disks)
             throws IOException {
-        return new CreateMachine(
-                vm,
-                1,
-                32,
-                Cpus.ONE,
-                kernel == null ? null : Boot.of(inFolder(vm, kernel).toString(), commandLine),
-                null,
-                folder(vm).resolve("serial.log").toString(),
-                List.of(disks),
-                devices,
-                "");
+        return CreateMachine.builder()
+                .vm(vm)
+                .epoch(1)
+                .memoryMib(32)
+                .cpus(Cpus.ONE)
+                .boot(kernel == null ? null : Boot.of(inFolder(vm, kernel).toString(), commandLine))
+                .serialLog(folder(vm).resolve("serial.log").toString())
+                .disks(List.of(disks))
+                .devices(devices)
+                .tag("")
+                .build();
     }
 
     private static Path folder(String vm) throws IOException {

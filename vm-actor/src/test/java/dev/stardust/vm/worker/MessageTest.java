@@ -25,19 +25,19 @@ import net.jqwik.api.constraints.Size;
 import org.junit.jupiter.api.Test;
 
 class MessageTest {
-    private static final CreateMachine SPEC = new CreateMachine(
-            "web-1",
-            3,
-            256,
-            new Cpus(1, CpuTemplate.X86_64_V2),
-            Boot.of("/k", "a=1"),
-            null,
-            "/s",
-            List.of(new DiskFiles("/e", "/d", "disk0", true, new DiskLimit(100, 0))),
-            new Devices(
+    private static final CreateMachine SPEC = CreateMachine.builder()
+            .vm("web-1")
+            .epoch(3)
+            .memoryMib(256)
+            .cpus(new Cpus(1, CpuTemplate.X86_64_V2))
+            .boot(Boot.of("/k", "a=1"))
+            .serialLog("/s")
+            .disks(List.of(new DiskFiles("/e", "/d", "disk0", true, new DiskLimit(100, 0))))
+            .devices(new Devices(
                     List.of(new Nic("tap0", null, "02:53:44:00:01:02", 1500, 100)),
-                    Map.of("rng", BooleanNode.TRUE, "vsock", TextNode.valueOf("/v"), "cd", TextNode.valueOf("/c"))),
-            "INCOMING");
+                    Map.of("rng", BooleanNode.TRUE, "vsock", TextNode.valueOf("/v"), "cd", TextNode.valueOf("/c"))))
+            .tag("INCOMING")
+            .build();
 
     @Test
     void messagesRoundTrip() throws IOException {

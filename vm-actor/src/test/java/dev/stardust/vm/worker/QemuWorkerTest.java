@@ -93,18 +93,19 @@ class QemuWorkerTest {
     private CreateMachine spec(String vm, Path boot, Path base, DiskFiles... disks) throws IOException {
         Path folder = Files.createDirectories(data.resolve("vms").resolve(vm));
         Path copy = boot == null ? null : Files.copy(boot, folder.resolve("kernel"));
-        return new CreateMachine(
-                vm,
-                1,
-                MEMORY_MIB,
-                Cpus.ONE,
-                copy == null ? null : Boot.of(copy.toString(), ""),
-                base == null ? null : base.toString(),
-                folder.resolve("serial.log").toString(),
-                List.of(disks),
-                Devices.NONE,
-                Accelerator.TCG,
-                "");
+        return CreateMachine.builder()
+                .vm(vm)
+                .epoch(1)
+                .memoryMib(MEMORY_MIB)
+                .cpus(Cpus.ONE)
+                .boot(copy == null ? null : Boot.of(copy.toString(), ""))
+                .base(base == null ? null : base.toString())
+                .serialLog(folder.resolve("serial.log").toString())
+                .disks(List.of(disks))
+                .devices(Devices.NONE)
+                .qemu(Accelerator.TCG)
+                .tag("")
+                .build();
     }
 
     private String serial(String vm) {

@@ -110,22 +110,23 @@ final class WorkerBench {
 
     private CreateMachine spec(String name) throws IOException {
         Path folder = Files.createDirectories(data.resolve("vms").resolve(name));
-        return new CreateMachine(
-                name,
-                1,
-                memoryMib,
-                Cpus.ONE,
-                kernel.equals("-")
-                        ? null
-                        : Boot.of(
-                                Files.copy(Path.of(kernel), folder.resolve("kernel"))
-                                        .toString(),
-                                "rate_mibs=0 hb_ms=1000 tick_us=200000"),
-                null,
-                folder.resolve("serial.log").toString(),
-                List.of(),
-                Devices.NONE,
-                "");
+        return CreateMachine.builder()
+                .vm(name)
+                .epoch(1)
+                .memoryMib(memoryMib)
+                .cpus(Cpus.ONE)
+                .boot(
+                        kernel.equals("-")
+                                ? null
+                                : Boot.of(
+                                        Files.copy(Path.of(kernel), folder.resolve("kernel"))
+                                                .toString(),
+                                        "rate_mibs=0 hb_ms=1000 tick_us=200000"))
+                .serialLog(folder.resolve("serial.log").toString())
+                .disks(List.of())
+                .devices(Devices.NONE)
+                .tag("")
+                .build();
     }
 
     private static long sinceMs(long startNs) {

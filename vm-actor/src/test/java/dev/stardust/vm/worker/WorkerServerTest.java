@@ -94,8 +94,17 @@ class WorkerServerTest {
         assertEquals(
                 "RUNNING",
                 ask(client, "status", new Protocol.Vm("a", 1)).path("phase").asText());
-        CreateMachine stays =
-                new CreateMachine("b", 1, 8, Cpus.ONE, Boot.of("/k", "stay"), null, "/s", List.of(), Devices.NONE, "");
+        CreateMachine stays = CreateMachine.builder()
+                .vm("b")
+                .epoch(1)
+                .memoryMib(8)
+                .cpus(Cpus.ONE)
+                .boot(Boot.of("/k", "stay"))
+                .serialLog("/s")
+                .disks(List.of())
+                .devices(Devices.NONE)
+                .tag("")
+                .build();
         assertEquals(WorkerException.Code.MACHINE, refusal(client, "start", stays));
         assertEquals(WorkerException.Code.NO_SUCH_VM, refusal(client, "status", new Protocol.Vm("b", 1)));
         client.close();
@@ -175,8 +184,17 @@ class WorkerServerTest {
     @Test
     void failedMachineFreesItsName() throws Exception {
         WorkerClient client = greeted();
-        CreateMachine bad =
-                new CreateMachine("a", 1, 8, Cpus.ONE, Boot.of("/k", "fail"), null, "/s", List.of(), Devices.NONE, "");
+        CreateMachine bad = CreateMachine.builder()
+                .vm("a")
+                .epoch(1)
+                .memoryMib(8)
+                .cpus(Cpus.ONE)
+                .boot(Boot.of("/k", "fail"))
+                .serialLog("/s")
+                .disks(List.of())
+                .devices(Devices.NONE)
+                .tag("")
+                .build();
         assertEquals(WorkerException.Code.MACHINE, refusal(client, "create", bad));
         ask(client, "create", spec("a"));
         client.close();
@@ -290,7 +308,17 @@ class WorkerServerTest {
     }
 
     private static CreateMachine spec(String vm) {
-        return new CreateMachine(vm, 1, 8, Cpus.ONE, Boot.of("/k", "x=1"), null, "/s", List.of(), Devices.NONE, "");
+        return CreateMachine.builder()
+                .vm(vm)
+                .epoch(1)
+                .memoryMib(8)
+                .cpus(Cpus.ONE)
+                .boot(Boot.of("/k", "x=1"))
+                .serialLog("/s")
+                .disks(List.of())
+                .devices(Devices.NONE)
+                .tag("")
+                .build();
     }
 
     private SocketChannel raw() throws IOException {

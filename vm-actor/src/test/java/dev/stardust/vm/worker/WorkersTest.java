@@ -321,8 +321,17 @@ class WorkersTest {
     }
 
     private static CreateMachine spec(String vm, long epoch, String commandLine) {
-        return new CreateMachine(
-                vm, epoch, 8, Cpus.ONE, Boot.of("/k", commandLine), null, "/s", List.of(), Devices.NONE, "");
+        return CreateMachine.builder()
+                .vm(vm)
+                .epoch(epoch)
+                .memoryMib(8)
+                .cpus(Cpus.ONE)
+                .boot(Boot.of("/k", commandLine))
+                .serialLog("/s")
+                .disks(List.of())
+                .devices(Devices.NONE)
+                .tag("")
+                .build();
     }
 
     private Set<String> names() {

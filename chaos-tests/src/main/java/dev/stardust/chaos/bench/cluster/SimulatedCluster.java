@@ -44,16 +44,7 @@ final class SimulatedCluster {
             apply(List.of(
                     Kind.HOSTS.put(
                             hostId(host),
-                            new HostEntry(
-                                    "host-" + host,
-                                    address,
-                                    HOST_MIB,
-                                    HOST_CPUS,
-                                    null,
-                                    true,
-                                    2,
-                                    true,
-                                    HostEntry.LEVEL)),
+                            new HostEntry("host-" + host, address, HOST_MIB, HOST_CPUS, null, true, HostEntry.LEVEL)),
                     Kind.ALIVE.put(hostId(host), "boot")));
         }
         for (; next < vms; next++) {

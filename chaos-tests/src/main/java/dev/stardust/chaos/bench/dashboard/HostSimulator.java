@@ -168,7 +168,7 @@ final class HostSimulator implements AutoCloseable {
     }
 
     HostEntry entry() {
-        return new HostEntry(name, address, MEMORY_MIB, CPUS, null, true, HostEntry.PROTOCOL, true, HostEntry.LEVEL);
+        return new HostEntry(name, address, MEMORY_MIB, CPUS, null, true, HostEntry.LEVEL);
     }
 
     /** Reports these VMs as running from now on, and returns their entries for the cluster state. */

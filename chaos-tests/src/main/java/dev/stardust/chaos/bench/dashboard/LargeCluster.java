@@ -112,7 +112,8 @@ final class LargeCluster {
                             new Nodes.Newcomer(
                                     voter.id(),
                                     voter.entry().name(),
-                                    voter.address().raft()));
+                                    voter.address().raft(),
+                                    null));
             temporary.awaitAdded(LIMIT_MS);
             listener = teardown.add(startPeer(host));
             temporary

@@ -11,7 +11,7 @@ import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import dev.stardust.ops.demo.ProcessTable.Found;
-import dev.stardust.vm.actor.TestGuest;
+import dev.stardust.vm.start.TestGuestFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -54,7 +54,7 @@ final class MemoryPart {
         Path folder = Files.createDirectory(parent.resolve("memory"));
         Map<String, MemoryUse> results = new LinkedHashMap<>();
         results.put("Stardust", ours(folder, teardown));
-        Guest guest = new Guest("the test guest", TestGuest.extract(folder), ARGS);
+        Guest guest = new Guest("the test guest", TestGuestFile.extract(folder), ARGS);
         Path cvmm = BenchPrograms.program("cvmm", folder, "-lpthread");
         List<String> inC = List.of(
                 cvmm.toString(),

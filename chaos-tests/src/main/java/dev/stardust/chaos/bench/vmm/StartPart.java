@@ -3,7 +3,7 @@ package dev.stardust.chaos.bench.vmm;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.bench.Microvm;
 import dev.stardust.chaos.report.Report;
-import dev.stardust.vm.actor.TestGuest;
+import dev.stardust.vm.start.TestGuestFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -30,7 +30,7 @@ final class StartPart {
         report.add(StartReport.METHOD);
         List<Guest> guests = List.of(
                 new Guest("a guest that writes two bytes (`benchmarks/hello`)", BenchPrograms.hello(folder), ""),
-                new Guest("the test guest", TestGuest.extract(folder), "rate_mibs=0"));
+                new Guest("the test guest", TestGuestFile.extract(folder), "rate_mibs=0"));
         for (Guest guest : guests) {
             Map<String, StartBench.Figures> results = bench.run(guest, rounds);
             report.add("Start of " + guest.name() + ":");

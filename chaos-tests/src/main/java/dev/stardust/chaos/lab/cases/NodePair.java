@@ -89,7 +89,7 @@ final class NodePair implements AutoCloseable {
 
     /** Migrates a VM and returns the statistics. A cancelled attempt leaves the VM on its source, so it is retried. */
     Vms.Migration migrate(String vm, String to) throws IOException, InterruptedException {
-        return withRetries("move", () -> one.ask(Vms.MIGRATE, new Vms.Migrate(to), "vm", vm));
+        return withRetries("move", () -> one.ask(Vms.MIGRATE, new Vms.Migrate(to, null, null, null), "vm", vm));
     }
 
     /**

@@ -45,7 +45,7 @@ class RealGuestResultsTest {
                         new Phase("later rounds: 2 rounds, 15 pages, 3 disk blocks", 90, 700),
                         new Phase("final round: 1 pages, 0 disk blocks", 10, 50),
                         new Phase("before and after the rounds", 300, 250)),
-                LinkedNodes.phases(new Migration("db", "b", "done", 900, 0, rounds, 6000, 0, 0), 1000));
+                LinkedNodes.phases(new Migration("db", "b", "done", 900, 0, rounds, 6000, 0, 0, null), 1000));
     }
 
     private static Move move(int seconds, int megabytes, double pauseMs) {

@@ -83,12 +83,7 @@ public final class BlockDevice implements VirtioDevice {
      * @throws IllegalArgumentException if the backend's size is not a multiple of the sector size
      */
     public BlockDevice(BlockBackend backend, BlockSettings settings) {
-        this(backend, settings, new SpaceWatch(waits -> {}));
-    }
-
-    /** Creates a device that reports blocked requests to {@code space}. */
-    public BlockDevice(BlockBackend backend, BlockSettings settings, SpaceWatch space) {
-        this(backend, settings, space, null);
+        this(backend, settings, new SpaceWatch(waits -> {}), null);
     }
 
     /**

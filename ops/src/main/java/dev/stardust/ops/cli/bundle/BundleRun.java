@@ -175,7 +175,7 @@ public final class BundleRun {
         }
     }
 
-    /** Reads what the bundle declares, without a node, because older nodes do not report it. */
+    /** Reads what the bundle declares, without a node. */
     public Optional<Bundles.Declared> readDeclared(String file) {
         openLocally(file);
         try (BundleFile bundle = open(file)) {
@@ -187,7 +187,7 @@ public final class BundleRun {
         }
     }
 
-    /** Returns the declarations that the node has reported during {@link #run}. An older node has only a note on them. */
+    /** Returns the declarations that the node has reported during {@link #run}. */
     public Optional<Bundles.Declared> reportedDeclared() {
         return Optional.ofNullable(reported);
     }

@@ -140,7 +140,7 @@ public final class EventsCommand implements Callable<Integer> {
     }
 
     static String line(Event event) {
-        // The text of a request event already contains the name; from an older node, as part of the URL path.
+        // The text of a request event already contains the name; in events of 0.1, as part of the URL path.
         boolean named = event.text().contains("/" + event.name())
                 || (event.kind().equals("request") && event.text().contains(" " + event.name()));
         String name = event.name().isEmpty() || named ? "" : event.name() + " ";

@@ -64,7 +64,9 @@ class BundleDeclarationsTest {
                         call -> completedFuture(
                                 read("{'path': '%s'}".formatted(call.body().path()), Uploads.State.class)))
                 .on(Nodes.SELF, call -> completedFuture(read("{'name': 'node-1'}", Nodes.Self.class)))
-                .on(Bundles.CHECK, call -> completedFuture(new Bundles.Checked(root, null, null, "web", List.of())))
+                .on(
+                        Bundles.CHECK,
+                        call -> completedFuture(new Bundles.Checked(root, null, null, "web", List.of(), null)))
                 .on(Bundles.RUN, call -> {
                     requested = call.body().vm();
                     return completedFuture(new Plan("", List.of(), null, null, List.of()));
@@ -93,7 +95,7 @@ class BundleDeclarationsTest {
                 DeploymentSpec.parse("f", "{name: a, vms: [{name: web}]}").vms().get(0), Picture.EMPTY, null);
         BundleWriter.write(
                 directory.resolve(FILE),
-                new PackedVm("", vm, new PackedVm.Wants(all, List.of(folders))),
+                new PackedVm("", vm, new PackedVm.Wants(all, List.of(folders), null)),
                 ids -> new byte[0],
                 new BundleWriter.Options(1, null, null),
                 Progress.NONE);

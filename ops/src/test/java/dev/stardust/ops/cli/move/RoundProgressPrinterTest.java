@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Test;
 final class RoundProgressPrinterTest {
     private static Going at(int round, long done, long seconds) {
         RoundSoFar soFar = new RoundSoFar(round, done, 1000, seconds * 1_000_000);
-        return new Going(round, soFar.percent(), soFar.leftMs());
+        return new Going(round, soFar.percent(), soFar.leftMs(), null, null);
     }
 
     @Test

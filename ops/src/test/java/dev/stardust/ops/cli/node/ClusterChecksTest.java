@@ -15,6 +15,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -29,7 +30,7 @@ class ClusterChecksTest {
 
     private static List<String> host(String version, long skewMs) {
         return problems(RemoteHostChecks.ofHost(
-                () -> new Checks.HostReport(version, System.currentTimeMillis() + skewMs, List.of())));
+                () -> new Checks.HostReport(version, System.currentTimeMillis() + skewMs, List.of(), Map.of())));
     }
 
     private static List<String> failingHost(int code) {
@@ -95,10 +96,11 @@ class ClusterChecksTest {
         assertEquals(List.of(), cluster("a", 3, 0));
         assertEquals(List.of("quorum: stardust up"), cluster(Nodes.NO_LEADER, 3, 0));
         assertEquals(List.of("copies: stardust up"), cluster("a", 2, 5));
-        assertEquals(List.of("copies: stardust cluster status"), cluster("a", 3, 5, new Nodes.Copying("a", 40, "")));
+        assertEquals(
+                List.of("copies: stardust cluster status"), cluster("a", 3, 5, new Nodes.Copying("a", 40, "", null)));
         assertEquals(
                 List.of("copies: stardust up --copy-mibs 64"),
-                cluster("a", 3, 5, new Nodes.Copying("a", 0, "--copy-mibs is 0")));
+                cluster("a", 3, 5, new Nodes.Copying("a", 0, "--copy-mibs is 0", null)));
         assertEquals(
                 List.of("copies: stardust up --copy-mibs 64"),
                 cluster("a", 3, 5, new Nodes.Copying("a", 0, "reworded", true)));
@@ -121,7 +123,7 @@ class ClusterChecksTest {
     @Test
     void failedBootOnTheDefaultVmmIsAnErrorThatNamesQemu() {
         Nodes.Hypervisors found =
-                new Nodes.Hypervisors(new Nodes.Kvm(true, true, ""), new Nodes.Qemu(true, "kvm", ""), "kvm");
+                new Nodes.Hypervisors(new Nodes.Kvm(true, true, ""), new Nodes.Qemu(true, "kvm", ""), "kvm", null);
         BootCheck check =
                 new BootCheck(null, new Nodes.Self("a-1", "a", "member", "id", "", 1, found), 1, "stardust up");
         assertEquals("error", check.judge("kvm", "triple fault").status());

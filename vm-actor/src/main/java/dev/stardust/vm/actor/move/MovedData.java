@@ -64,7 +64,7 @@ public final class MovedData {
      * @param item the number of the disk, or the key of the file in {@link VmHook#storedFiles}
      * @param origin the original manifest; empty for a file
      * @param blocks the number of blocks with data that differ from the original manifest
-     * @param chunks null for a file, and from an older node
+     * @param chunks null for a file
      */
     public record Part(
             Type type, String owner, String item, String origin, long sizeBytes, long blocks, DiskChunks chunks) {

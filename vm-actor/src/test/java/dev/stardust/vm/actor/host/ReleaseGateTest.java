@@ -13,6 +13,7 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.VolumeMount;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -28,19 +29,16 @@ class ReleaseGateTest {
     private final ReleaseGate gate = new ReleaseGate(vms, postponed::add, () -> nowNs);
 
     private static ResolvedSpec spec(String name, String id) {
-        return new ResolvedSpec(
-                        name,
-                        64,
-                        Cpus.ONE,
-                        Boot.TEST_GUEST,
-                        List.of(),
-                        List.of(),
-                        Extras.NONE,
-                        null,
-                        null,
-                        null,
-                        false,
-                        null)
+        return ResolvedSpec.builder()
+                .name(name)
+                .memoryMib(64)
+                .cpus(Cpus.ONE)
+                .boot(Boot.TEST_GUEST)
+                .disks(List.of())
+                .networks(List.of())
+                .extras(Extras.NONE)
+                .hypervisor(Hypervisor.AUTO)
+                .build()
                 .withVolumes(List.of(new VolumeMount("data", "/data", false, 16)))
                 .withId(id);
     }

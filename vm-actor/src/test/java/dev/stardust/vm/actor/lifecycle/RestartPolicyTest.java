@@ -11,23 +11,33 @@ import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
+import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.Rules;
 import java.util.List;
-import java.util.Map;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 class RestartPolicyTest {
     private static final String BOOT = "this boot";
-    private static final ResolvedSpec SPEC =
-            new ResolvedSpec("vm", 64, Cpus.ONE, Boot.TEST_GUEST, List.of(), null, null, null, null, null, false, null);
+    private static final ResolvedSpec SPEC = ResolvedSpec.builder()
+            .name("vm")
+            .memoryMib(64)
+            .cpus(Cpus.ONE)
+            .boot(Boot.TEST_GUEST)
+            .disks(List.of())
+            .hypervisor(Hypervisor.AUTO)
+            .build();
     private static final VmRecord FAILED = VmRecord.of("vm", SPEC, 1, VmState.FAILED, "");
     private static final VmRecord DONE =
             VmRecord.of("vm", SPEC, 1, VmState.ENDED, "").withExitCode(0);
 
     private static Rules rules(Rules.Restart restart, int tries) {
-        return new Rules(restart, tries, Rules.Origin.IMAGE, false, 0, Map.of(), Map.of(), null, false);
+        return Rules.builder()
+                .restart(restart)
+                .tries(tries)
+                .from(Rules.Origin.IMAGE)
+                .build();
     }
 
     private static List<Rules.Restart> startedBy(VmRecord vm) {

@@ -14,6 +14,7 @@ import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.vm.actor.BaseSaver;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.MigrationReport;
+import dev.stardust.vm.actor.ReasonCode;
 import dev.stardust.vm.actor.StopCause;
 import dev.stardust.vm.actor.VmEvent;
 import dev.stardust.vm.actor.VmHost;
@@ -50,8 +51,16 @@ import org.junit.jupiter.api.Test;
 class VmActorTest {
     private static final StopCause REQUESTED = new StopCause(StopCause.Kind.REQUEST, "requested through the API");
     private static final int LIMIT_S = 20;
-    private static final ResolvedSpec SPEC = new ResolvedSpec(
-            "vm", 64, Cpus.ONE, Boot.TEST_GUEST, List.of(), List.of(), Extras.NONE, null, null, null, false, null);
+    private static final ResolvedSpec SPEC = ResolvedSpec.builder()
+            .name("vm")
+            .memoryMib(64)
+            .cpus(Cpus.ONE)
+            .boot(Boot.TEST_GUEST)
+            .disks(List.of())
+            .networks(List.of())
+            .extras(Extras.NONE)
+            .hypervisor(Hypervisor.AUTO)
+            .build();
 
     private final ActorTestKit kit = ActorTestKit.create();
     private final SlowSaver saver = new SlowSaver();
@@ -295,7 +304,7 @@ class VmActorTest {
         vm.tell(new VmCommand.Submit(it -> it.transitions.shutdownRequested(0, StopCause.requestedBy("bob"))));
         vm.tell(new VmCommand.Submit(it -> it.transitions.shutdownRequested(0, StopCause.requestedBy("eve"))));
         vm.tell(new VmCommand.Submit(it -> it.transitions.shutdownRefused()));
-        vm.tell(new VmCommand.Apply(new VmEvent.GuestEnded("guest powered off"), reply -> {}));
+        vm.tell(new VmCommand.Apply(new VmEvent.GuestEnded("guest powered off", ReasonCode.OTHER), reply -> {}));
         parent.receiveSeveralMessages(2);
         assertEquals("requested by bob; guest powered off", nextView(parent).reason());
     }

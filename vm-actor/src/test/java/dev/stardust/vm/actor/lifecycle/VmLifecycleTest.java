@@ -18,7 +18,7 @@ final class VmLifecycleTest {
             new VmEvent.Stopped(),
             new VmEvent.StartRequested(),
             new VmEvent.RemoveRequested(),
-            new VmEvent.GuestEnded("x"),
+            new VmEvent.GuestEnded("x", ReasonCode.OTHER),
             new VmEvent.MachineFailed("x"),
             new VmEvent.OutgoingBegun("a"),
             new VmEvent.OutgoingAborted("x"),
@@ -72,7 +72,7 @@ final class VmLifecycleTest {
                         new VmEvent.CommandEnded("x", 0),
                         new VmEvent.StopRequested(),
                         new VmEvent.StopRequested(),
-                        new VmEvent.GuestEnded("x")));
+                        new VmEvent.GuestEnded("x", ReasonCode.OTHER)));
     }
 
     @Test
@@ -117,7 +117,7 @@ final class VmLifecycleTest {
 
     @Test
     void stoppedVmRejectsLateEvents() {
-        refused(VmState.STOPPED, new VmEvent.GuestEnded("late"));
+        refused(VmState.STOPPED, new VmEvent.GuestEnded("late", ReasonCode.OTHER));
         refused(VmState.STOPPED, new VmEvent.Started());
     }
 

@@ -52,7 +52,18 @@ class ResponderTest {
     private static NetworkMember member(
             String vm, int last, String prefix, String name, Service service, List<String> egress) {
         ClusterInterface settings = new ClusterInterface(List.of(prefix + "shop"), List.of(name), prefix, null, egress);
-        return new NetworkMember(vm, Subnet.parseAddress("10.212.0." + last), "host", settings, service);
+        return new NetworkMember(
+                vm,
+                Subnet.parseAddress("10.212.0." + last),
+                "host",
+                settings,
+                service,
+                List.of(),
+                false,
+                null,
+                false,
+                "",
+                false);
     }
 
     private String ask(NetworkMember client, String name, int type) throws IOException {

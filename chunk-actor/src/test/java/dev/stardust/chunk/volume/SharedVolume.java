@@ -9,7 +9,7 @@ import java.util.function.IntConsumer;
  * A read-only disk that reads from the host's shared memory cache, which all VMs with the same image use. On a miss, it
  * asks the node to cache the extent and reads the chunk itself.
  */
-public final class SharedVolume extends ExtentVolume {
+final class SharedVolume extends ExtentVolume {
     private final SharedView shared;
     private final ManifestVolume own;
     private final IntConsumer missing;

@@ -32,17 +32,17 @@ import org.apache.pekko.serialization.SerializationExtension;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Data written by older nodes can still be read, and data written today keeps every field that they need. */
-class LegacyNodeProxiesTest {
+/** The messages of the last release and the stored values of earlier ones can be read, and keep every field. */
+class StoredValuesTest {
     private static final ObjectMapper CBOR = new ObjectMapper(new CBORFactory());
     private static final ObjectMapper JSON = new ObjectMapper();
 
     @Test
-    void oldMessagesRoundTripWithAllTheirFields() throws Exception {
+    void messagesOfTheLastReleaseRoundTripWithAllTheirFields() throws Exception {
         ActorSystem system = WireSamples.system(NodeWireTypes.all());
         try {
             Serialization serialization = SerializationExtension.get(system);
-            for (Map.Entry<String, String> then : recorded("messages-0.1a.txt").entrySet()) {
+            for (Map.Entry<String, String> then : recorded("messages-0.4.txt").entrySet()) {
                 byte[] bytes = Base64.getDecoder().decode(then.getValue());
                 Object message = serialization
                         .deserialize(bytes, StableCborSerializer.IDENTIFIER, then.getKey())
@@ -61,7 +61,7 @@ class LegacyNodeProxiesTest {
         Picture picture = pictureOf(values);
         assertEquals(2, picture.vms().size());
         HostEntry host = picture.hosts().get("a-67e3c593");
-        assertEquals(WireVersion.FIRST, host.speaks());
+        assertTrue(host.isTooOld());
         for (Map.Entry<String, VmEntry> vm : picture.vms().entrySet()) {
             String key = Kind.VMS.key(vm.getKey());
             assertEquals(
@@ -147,7 +147,7 @@ class LegacyNodeProxiesTest {
     }
 
     private static byte[] bytes(String name) throws IOException {
-        try (InputStream in = LegacyNodeProxiesTest.class.getResourceAsStream("/upgrade/" + name)) {
+        try (InputStream in = StoredValuesTest.class.getResourceAsStream("/upgrade/" + name)) {
             return in.readAllBytes();
         }
     }
