@@ -33,7 +33,7 @@ public final class LabHost implements AutoCloseable {
 
     /**
      * Options for all JVMs in the lab. They run faster without the second compiler, the verifier and frequent wake-ups.
-     * Guests hang now and then unless they acknowledge each interrupt with an exit (docs/internals/testing.md).
+     * Guests hang now and then unless they acknowledge each interrupt with an exit (see package-info.java).
      */
     public static final String JAVA_OPTIONS = "-XX:TieredStopAtLevel=1 -XX:+UnlockDiagnosticVMOptions"
             + " -XX:-BytecodeVerificationRemote -Dstardust.rest.ms=40 -Dstardust.kvm.no-pv-eoi=true";

@@ -55,7 +55,7 @@ public final class LabMain {
 
     /**
      * Creates a VM that lives as long as this JVM. Without it, KVM patches the lab kernel's code whenever the first VM
-     * is created or the last is destroyed, and likewise for disabled local APICs. See docs/internals/testing.md.
+     * is created or the last is destroyed, and likewise for disabled local APICs. See package-info.java.
      */
     private static void holdVm() {
         KvmVm vm = KvmSystem.shared().createVm();

@@ -4,7 +4,7 @@ import java.time.Duration;
 
 /**
  * A watchdog that distinguishes a hung lab machine from a slow one, and wakes a stalled one. QEMU occasionally misses a
- * pending timer interrupt until another interrupt arrives (docs/internals/testing.md), so the watchdog writes to the
+ * pending timer interrupt until another interrupt arrives, so the watchdog writes to the
  * serial port.
  */
 final class LabWatchdog implements ProcessWatchdog {

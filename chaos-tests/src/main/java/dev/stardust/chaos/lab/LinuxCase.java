@@ -18,7 +18,7 @@ public interface LinuxCase {
 
     /**
      * The number of CPUs of the lab machine. One is usually enough, and safer: with two, an emulated CPU occasionally
-     * runs code that the other has just modified (docs/internals/testing.md). A case that needs more runs in a separate
+     * runs code that the other has just modified. A case that needs more runs in a separate
      * lab machine.
      */
     default int labCpus() {

@@ -44,7 +44,7 @@ public final class KvmSystem extends KvmFd {
 
     private static KvmSystem shared;
 
-    /** A system property for lab machines, whose emulated CPU needs it: see "Pitfalls" in docs/internals/testing.md. */
+    /** A system property for lab machines, whose emulated CPU needs it: see the pitfalls in the package {@code chaos.lab}. */
     private static final String NO_PV_EOI = "stardust.kvm.no-pv-eoi";
 
     private static final int KVM_FEATURES = 0x4000_0001;
