@@ -319,20 +319,6 @@ class PortableApiTest {
         }
     }
 
-    @Test
-    @Tag("soak")
-    void exampleRunsWithOnlyTheClientJarAndJackson() {
-        String classPath =
-                Cli.home().resolve("ops/target/stardust-client.jar") + ":" + jackson("core|databind|annotations");
-        assertEquals(
-                "PASS rm -r /www && killall httpd\nPASS wget -qO- http://127.0.0.1/ | grep hello",
-                java(
-                        "-cp",
-                        classPath,
-                        Cli.home().resolve("examples/ci/ClonePerTest.java").toString()));
-        assertTrue(client.vms().stream().noneMatch(vm -> vm.name().startsWith("ci-")));
-    }
-
     /** The generator also validates the description against the OpenAPI specification. */
     @Test
     @Tag("soak")

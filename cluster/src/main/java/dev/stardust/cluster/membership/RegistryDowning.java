@@ -23,7 +23,8 @@ import scala.concurrent.duration.FiniteDuration;
  * state. Pekko's membership therefore follows the cluster state and never runs ahead of it.
  *
  * <p>A node that missed its own removal learns of it when a member quarantines it. It then downs itself, so that its
- * actor system restarts. Configured in {@code pekko.cluster.downing-provider-class}.
+ * actor system restarts. Configured in {@code pekko.cluster.downing-provider-class}. Pekko lets a node join only
+ * if that value is the same on both sides, so a new name or package would break a rolling upgrade.
  */
 public final class RegistryDowning extends DowningProvider {
     private static final Logger LOG = LoggerFactory.getLogger(RegistryDowning.class);

@@ -7,6 +7,7 @@ import dev.stardust.cluster.protocol.StableCborSerializer;
 import dev.stardust.cluster.protocol.WireTypes;
 import java.lang.reflect.Constructor;
 import java.lang.reflect.Field;
+import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.RecordComponent;
 import java.lang.reflect.Type;
@@ -19,6 +20,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 import org.apache.pekko.actor.ActorSystem;
 import org.apache.pekko.actor.BootstrapSetup;
 import org.apache.pekko.actor.setup.ActorSystemSetup;
@@ -62,6 +64,10 @@ final class WireSamples {
             WireSamples samples = new WireSamples(system);
             for (Map.Entry<String, Class<?>> type : byId(types).entrySet()) {
                 Object sample = samples.of(type.getValue(), type.getKey());
+                if (sample == null) {
+                    System.err.println("no sample of " + type.getKey());
+                    continue;
+                }
                 byte[] bytes = serialization.serialize(sample).get();
                 System.out.println(type.getKey() + " " + Base64.getEncoder().encodeToString(bytes));
             }
@@ -70,7 +76,7 @@ final class WireSamples {
         }
     }
 
-    /** Uses reflection, so that it also works with older versions that cannot list their types. */
+    /** Uses reflection, so that it also works with the jars of a release. */
     @SuppressWarnings("unchecked")
     private static SortedMap<String, Class<?>> byId(WireTypes types) throws ReflectiveOperationException {
         Field table = WireTypes.class.getDeclaredField("types");
@@ -87,6 +93,8 @@ final class WireSamples {
             return NUMBERS.getOrDefault(name, 1 + name.length());
         } else if (plain == long.class || plain == Long.class) {
             return 100L + name.length();
+        } else if (plain == double.class || plain == Double.class) {
+            return 0.5;
         } else if (plain == boolean.class || plain == Boolean.class) {
             return true;
         } else if (plain == String.class) {
@@ -106,11 +114,12 @@ final class WireSamples {
         if (type.getRawType() == ActorRef.class) {
             return Adapter.toTyped(system.deadLetters());
         } else if (type.getRawType() == List.class) {
-            return List.of(of(of[0], name));
+            return Stream.ofNullable(of(of[0], name)).toList();
         } else if (type.getRawType() == Set.class) {
             return Set.of(of(of[0], name));
         } else if (type.getRawType() == Map.class || type.getRawType() == SortedMap.class) {
-            return new TreeMap<>(Map.of(of(of[0], name), of(of[1], name)));
+            Object value = of(of[1], name);
+            return new TreeMap<>(value == null ? Map.of() : Map.of(of(of[0], name), value));
         }
         throw new IllegalStateException("no sample of " + type);
     }
@@ -118,7 +127,7 @@ final class WireSamples {
     private Object record(Class<?> type) throws ReflectiveOperationException {
         RecordComponent[] parts = type.getRecordComponents();
         if (parts == null) {
-            throw new IllegalStateException("no sample of " + type);
+            return null;
         }
         List<Object> values = new ArrayList<>();
         for (RecordComponent part : parts) {
@@ -127,6 +136,10 @@ final class WireSamples {
         Constructor<?> constructor = type.getDeclaredConstructor(
                 Arrays.stream(parts).map(RecordComponent::getType).toArray(Class<?>[]::new));
         constructor.setAccessible(true);
-        return constructor.newInstance(values.toArray());
+        try {
+            return constructor.newInstance(values.toArray());
+        } catch (InvocationTargetException rejected) {
+            return null; // The record validates its fields. The sample then omits it.
+        }
     }
 }

@@ -5,20 +5,4 @@ import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
 import java.util.Map;
 import org.apache.pekko.actor.typed.ActorRef;
-
-/**
- * Asks a host whether it can read the secrets of a VM, which need not exist yet.
- *
- * @param files the path of each secret, by name
- */
-public record SecretCheck(String vm, Map<String, String> files, ActorRef<VmReply> replyTo)
-        implements HostActor.Command, ClusterMessage {
-    public void respond(GuestWork guests) {
-        guests.agents()
-                .checkSecrets(files)
-                .whenComplete((done, failure) -> replyTo.tell(
-                        failure == null
-                                ? VmReply.done(vm)
-                                : VmReply.failed(vm, ErrorCode.REFUSED, Causes.text(failure))));
-    }
 }

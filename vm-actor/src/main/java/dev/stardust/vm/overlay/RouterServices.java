@@ -42,7 +42,8 @@ final class RouterServices {
     }
 
     private static Optional<ProcessHandle> nameServer(RouterNames names) {
-        return PidFile.process(new NameServerFiles(names.directory()).pid(), NameServer.class.getName());
+        return PidFile.process(
+                new NameServerFiles(names.directory()).pid(), names.directory().toString());
     }
 
     /** Updates both servers, and starts one that is not running. The name server may not be ready yet. */

@@ -4,4 +4,9 @@
  *
  * <p>Internal: not part of the supported API.
  */
+@RunsIn(NODE)
 package dev.stardust.vm.upgrade;
+
+import static dev.stardust.vm.process.ProcessKind.NODE;
+
+import dev.stardust.vm.process.RunsIn;

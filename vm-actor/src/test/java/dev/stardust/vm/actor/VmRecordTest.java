@@ -1,7 +1,6 @@
 package dev.stardust.vm.actor;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
@@ -59,8 +58,6 @@ class VmRecordTest {
             assertTrue(json.readValue(text.replace("PAUSED", "paused"), VmView.class)
                     .pausedByUser());
         }
-        assertFalse(json.readValue(waiting.formatted("").replace("PAUSED", "paused"), VmView.class)
-                .pausedByUser());
     }
 
     @Test

@@ -133,7 +133,7 @@ public final class LocalHostActor extends HostActor {
                         NetworkRequest.class,
                         m -> handled(() -> local.ifPresent(real ->
                                 new NetworkRequestHandler(real.services().networks(), guests).handle(m))))
-                .onMessage(SecretCheck.class, m -> handled(() -> m.respond(guests)))
+                .onMessage(SecretCheck.class, m -> handled(() -> checkSecrets(m)))
                 .onMessage(DeviceFaulted.class, this::onDeviceFaulted)
                 .onMessage(TakeUp.class, this::onTakeUp)
                 .onMessage(TakeIn.class, this::onTakeIn)
@@ -376,5 +376,13 @@ public final class LocalHostActor extends HostActor {
         ActorRef<VmCommand> actor = getContext().spawn(behavior, "vm-" + record.name() + "-" + record.epoch());
         getContext().watchWith(actor, new VmEnded(record.name()));
         vms.put(record.name(), new HostedVm(actor, VmView.of(record), record, false));
+    }
+
+    private void checkSecrets(SecretCheck check) {
+        guests.agents().checkSecrets(check.files()).whenComplete((done, failure) -> check.replyTo()
+                .tell(
+                        failure == null
+                                ? VmReply.done(check.vm())
+                                : VmReply.failed(check.vm(), ErrorCode.REFUSED, Causes.text(failure))));
     }
 }
