@@ -18,6 +18,7 @@ import dev.stardust.ops.launch.Installation;
 import dev.stardust.ops.rights.WorkerGroups;
 import dev.stardust.scheduler.host.CatalogCare;
 import dev.stardust.scheduler.placement.StandbyPlan;
+import dev.stardust.vm.actor.BootSaver;
 import dev.stardust.vm.actor.ChunkBaseSaver;
 import dev.stardust.vm.actor.Consoles;
 import dev.stardust.vm.actor.Drivers;
@@ -30,7 +31,6 @@ import dev.stardust.vm.actor.LeftMemories;
 import dev.stardust.vm.actor.LocalVmHost;
 import dev.stardust.vm.actor.MovingVolumes;
 import dev.stardust.vm.actor.Replicas;
-import dev.stardust.vm.actor.SavedBoots;
 import dev.stardust.vm.actor.SerialLogs;
 import dev.stardust.vm.actor.hook.StandardHooks;
 import dev.stardust.vm.actor.host.LocalHostActor;
@@ -125,13 +125,6 @@ final class VmRuntime {
         storage.machineEvents().checkDisksOf(workers);
         logs = new SerialLogs(DataLayout.vms(data), blocking);
         consoles = components.add(new Consoles(DataLayout.vms(data), blocking));
-        SavedBoots boots = new SavedBoots(catalog, settings.fastBoot());
-        guests = components.add(new GuestWork(data, boots));
-        guests.relayDiskRequests(workers);
-        guests.useSecrets(member.secrets());
-        guests.agents().useAddresses(vm -> NetworkMember.find(catalog.now(), vm)
-                .map(NetworkMember::guestAddressText)
-                .orElse(null));
         running = new HashSet<>(workers.vms());
         running.addAll(WorkerMove.interrupted(data));
         HostNetwork network = components.add(NodeNetwork.open(
@@ -159,7 +152,8 @@ final class VmRuntime {
                 workers,
                 network,
                 hypervisors,
-                boots,
+                catalog,
+                settings.fastBoot(),
                 blocking,
                 StandardHooks::of));
         selfTest = SelfTestRuntime.applies(settings.hypervisor(), hypervisors)
@@ -181,7 +175,12 @@ final class VmRuntime {
                 .separateWorkersBy(
                         vm -> WorkerGroups.of(vm, catalog.now().all(Kind.TOKENS).values()));
         saver = new ChunkBaseSaver(data, storage.chunks(), vmHost, logs, blocking);
-        boots.keep(saver, workers::machine);
+        guests = components.add(new GuestWork(data, new BootSaver(catalog, vmHost.services(), saver)));
+        guests.relayDiskRequests(workers);
+        guests.useSecrets(member.secrets());
+        guests.agents().useAddresses(vm -> NetworkMember.find(catalog.now(), vm)
+                .map(NetworkMember::guestAddressText)
+                .orElse(null));
         leftMemories = components.add(new LeftMemories(data, member.registry(), catalog, vmHost));
         movingDisks =
                 new MovingDisks(vmHost, storage.chunks(), catalog, components.add(new KeptDisks(data, catalog::now)));

@@ -34,12 +34,12 @@ public final class GuestWork implements AutoCloseable {
      * @param data the node's data directory
      * @param boots saves a cached boot when a guest's agent first responds
      */
-    public GuestWork(Path data, SavedBoots boots) {
+    public GuestWork(Path data, GuestAgents.BootListener boots) {
         this(data, boots, () -> TimeUnit.NANOSECONDS.toMillis(System.nanoTime()));
     }
 
-    GuestWork(Path data, SavedBoots boots, LongSupplier clockMs) {
-        services = new GuestServices(data, boots.listener(), clockMs);
+    GuestWork(Path data, GuestAgents.BootListener boots, LongSupplier clockMs) {
+        services = new GuestServices(data, boots, clockMs);
     }
 
     /** Passes the disk sharing requests of guests to their workers. Internal: not part of the supported API. */

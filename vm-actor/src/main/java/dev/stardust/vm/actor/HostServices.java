@@ -3,6 +3,7 @@ package dev.stardust.vm.actor;
 import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.cluster.background.BlockingTasks;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.folder.FolderLocks;
 import dev.stardust.vm.hotplug.ChangeJournal;
@@ -85,13 +86,13 @@ public final class HostServices implements SpareMachines.Host {
             Workers workers,
             HostNetwork network,
             Hypervisors found,
-            SavedBoots boots,
+            Catalog catalog,
+            boolean cachesBoots,
             Executor executor,
             Function<HostServices, List<VmHook>> features) {
         hooks = new VmHooks(features.apply(this));
         this.data = data;
         this.workers = workers;
-        this.boots = boots;
         records = new VmRecords(DataLayout.records(data));
         blocking = new BlockingTasks(executor);
         cpus = OfferedCpus.find(found.kvm(), found.qemu());
@@ -105,7 +106,7 @@ public final class HostServices implements SpareMachines.Host {
         moves = new WorkerMove(data, workers, memories, network, () -> persistent.orElseThrow());
         requests = new MachineRequests(data, chunks, memories, disks, networks, hypervisors, workers, hooks::prepare);
         hibernation = new Hibernation(data, new SleepPorts(network, hypervisors), memories, requests, moves);
-        boots.use(requests);
+        boots = new SavedBoots(catalog, cachesBoots, hypervisors, requests::mergesPages);
         drivers = new Drivers(this);
     }
 
@@ -122,7 +123,6 @@ public final class HostServices implements SpareMachines.Host {
     /** Connects the background work to the operation queues of the VMs. */
     public void submitTo(Consumer<HostActor.BackgroundRequest> host) {
         queues = host;
-        boots.submitTo(host);
     }
 
     public void submit(HostActor.BackgroundRequest request) {

@@ -3,7 +3,7 @@ package dev.stardust.vm.actor;
 import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.BlockingTasks;
-import dev.stardust.vm.actor.hook.StandardHooks;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.layout.DataLayout;
@@ -43,50 +43,10 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
     private final BlockingTasks blocking;
 
     /**
-     * Creates a host that fetches saved memory completely before it starts a VM.
-     *
-     * @param data the node's data directory
-     * @param blocking executor for file I/O, external programs and waiting for chunks
-     * @deprecated Use the constructor that takes the hooks.
-     */
-    @Deprecated
-    @SuppressWarnings("InlineMeSuggester")
-    public LocalVmHost(
-            Path data,
-            RingTier chunks,
-            VmDisks disks,
-            Workers workers,
-            HostNetwork network,
-            Hypervisors hypervisors,
-            SavedBoots boots,
-            Executor blocking) {
-        this(data, chunks, disks, null, workers, network, hypervisors, boots, blocking);
-    }
-
-    /**
-     * Creates a host that can load saved memory lazily.
-     *
-     * @deprecated Use the constructor that takes the hooks.
-     */
-    @Deprecated
-    @SuppressWarnings("InlineMeSuggester")
-    public LocalVmHost(
-            Path data,
-            RingTier chunks,
-            VmDisks disks,
-            LazyMemories lazy,
-            Workers workers,
-            HostNetwork network,
-            Hypervisors hypervisors,
-            SavedBoots boots,
-            Executor blocking) {
-        this(data, chunks, disks, lazy, workers, network, hypervisors, boots, blocking, StandardHooks::of);
-    }
-
-    /**
      * Internal: not part of the supported API.
      *
      * @param lazy null if saved memory is always fetched completely
+     * @param cachesBoots whether the VMs of this host use cached boots
      * @param features creates the hooks; it must not use the services, which are still being set up
      */
     public LocalVmHost(
@@ -97,11 +57,12 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
             Workers workers,
             HostNetwork network,
             Hypervisors hypervisors,
-            SavedBoots boots,
+            Catalog catalog,
+            boolean cachesBoots,
             Executor blocking,
             Function<HostServices, List<VmHook>> features) {
-        services =
-                new HostServices(data, chunks, disks, lazy, workers, network, hypervisors, boots, blocking, features);
+        services = new HostServices(
+                data, chunks, disks, lazy, workers, network, hypervisors, catalog, cachesBoots, blocking, features);
         hooks = services.hooks;
         records = services.records;
         this.blocking = services.blocking;

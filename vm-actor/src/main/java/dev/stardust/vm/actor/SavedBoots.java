@@ -1,34 +1,24 @@
 package dev.stardust.vm.actor;
 
 import dev.stardust.cluster.background.Background;
-import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.vm.actor.BootPlanner.Keys;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SnapshotEntry;
 import dev.stardust.vm.catalog.StartSource;
-import dev.stardust.vm.guest.GuestAgents;
-import dev.stardust.vm.spec.Keeping;
 import dev.stardust.vm.start.BootCache;
 import dev.stardust.vm.start.BootKey;
 import dev.stardust.vm.start.HypervisorChoice;
-import dev.stardust.vm.start.KernelCommandLine;
-import dev.stardust.vm.start.MachineRequests;
-import dev.stardust.vm.worker.RemoteMachine;
 import java.io.IOException;
 import java.time.Duration;
-import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
-import java.util.function.Consumer;
-import java.util.function.Function;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -36,7 +26,7 @@ import org.slf4j.LoggerFactory;
  * Cached boots: snapshots of Linux guests that later VMs resume from instead of booting, on any host. A <i>kernel boot</i> is
  * saved before any disk is read, and fits every VM with the same kernel and machine. An <i>image boot</i> is saved with the
  * root mounted, and fits new VMs of one image. This is only an optimization: after any failure the VM boots normally.
- * Thread-safe.
+ * This class decides what each start resumes or saves, and {@link BootSaver} takes the snapshots. Thread-safe.
  */
 public final class SavedBoots {
     private static final Logger LOG = LoggerFactory.getLogger(SavedBoots.class);
@@ -52,6 +42,8 @@ public final class SavedBoots {
     private final BootCache cache;
     private final BootPlanner planner;
     private final boolean used;
+    private final HypervisorChoice hypervisors;
+    private final BooleanSupplier mergesPages;
 
     /** The current start of each VM, by name. */
     private final Map<String, Start> starts = new ConcurrentHashMap<>();
@@ -62,13 +54,8 @@ public final class SavedBoots {
     /** The kernel boots that cannot be saved, because their kernel has a built-in disk driver. */
     private final Set<String> impossible = ConcurrentHashMap.newKeySet();
 
-    private BaseSaver saver;
-    private Function<String, Optional<RemoteMachine>> machines = vm -> Optional.empty();
-    private volatile Consumer<HostActor.BackgroundRequest> queues = HostActor.BackgroundRequest::refuse;
-    private volatile Function<ResolvedSpec, String> addresses = vm -> null;
-    private volatile BooleanSupplier mergesPages = () -> false;
-
-    private static final class Start {
+    /** One start of a VM. {@link BootSaver} records its progress in {@code saving} and {@code kernelSaved}. */
+    static final class Start {
         final Keys keys;
         final Set<String> saving = ConcurrentHashMap.newKeySet();
 
@@ -92,52 +79,19 @@ public final class SavedBoots {
      * Opens the cluster's cached boots.
      *
      * @param used whether the VMs of this host use cached boots
+     * @param mergesPages whether KSM is on
      */
-    public SavedBoots(Catalog catalog, boolean used) {
+    SavedBoots(Catalog catalog, boolean used, HypervisorChoice hypervisors, BooleanSupplier mergesPages) {
         this.catalog = catalog;
         this.cache = new BootCache(catalog);
         this.planner = new BootPlanner(key -> cache.find(key).map(SnapshotEntry::spec), PATIENCE);
         this.used = used;
+        this.hypervisors = hypervisors;
+        this.mergesPages = mergesPages;
     }
 
     BootCache cache() {
         return cache;
-    }
-
-    /**
-     * Enables saving new cached boots.
-     *
-     * @param with takes the snapshots
-     * @param found finds a VM's machine in the worker processes
-     */
-    public void keep(BaseSaver with, Function<String, Optional<RemoteMachine>> found) {
-        saver = with;
-        machines = found;
-    }
-
-    GuestAgents.BootListener listener() {
-        return new GuestAgents.BootListener() {
-            @Override
-            public CompletionStage<Void> agentResponded(String vm) {
-                return SavedBoots.this.agentResponded(vm);
-            }
-
-            @Override
-            public CompletionStage<String> kernelBooted(ResolvedSpec vm, boolean beforeDisks) {
-                return SavedBoots.this.kernelBooted(vm, beforeDisks);
-            }
-        };
-    }
-
-    /** Connects to the operation queues of the host's VMs. */
-    void submitTo(Consumer<HostActor.BackgroundRequest> host) {
-        queues = host;
-    }
-
-    /** Sets the lookup of the IP configuration of a VM's first interface, and of whether KSM is on. */
-    void use(MachineRequests requests) {
-        addresses = requests::firstAddress;
-        mergesPages = requests::mergesPages;
     }
 
     /** Returns whether a VM that is about to boot gets a kernel boot. Internal: not part of the supported API. */
@@ -154,7 +108,7 @@ public final class SavedBoots {
      *
      * @param fresh whether the VM's disks are still as its spec names them
      */
-    public VmRecord begin(VmRecord cold, boolean fresh, HypervisorChoice hypervisors) throws IOException {
+    public VmRecord begin(VmRecord cold, boolean fresh) throws IOException {
         boolean skips = skipping.remove(cold.name());
         gone(cold.name());
         Keys keys = Keys.NONE;
@@ -244,92 +198,24 @@ public final class SavedBoots {
         planner.forget(vm, start == null ? Keys.NONE : start.keys);
     }
 
-    /**
-     * Caches the kernel boot, if needed, when a guest waits for its options. Completes with those options.
-     *
-     * @param beforeDisks whether the guest has not read any disk
-     */
-    CompletionStage<String> kernelBooted(ResolvedSpec vm, boolean beforeDisks) {
-        Start start = starts.get(vm.name());
-        CompletableFuture<Void> resumed = new CompletableFuture<>();
-        if (start != null && savesKernel(vm.name()) && beforeDisks) {
-            ResolvedSpec spec = start.record.spec();
-            ResolvedSpec withoutDisks =
-                    spec.withSystem(List.of(), spec.linux(), null).withVolumes(List.of());
-            start.kernelSaved = save(start, start.keys.kernel(), withoutDisks, resumed)
-                    .thenCompose(saved ->
-                            saver == null ? CompletableFuture.completedStage(null) : saver.finished(vm.name()));
-        } else {
-            if (start != null && savesKernel(vm.name())) {
-                impossible.add(start.keys.kernel());
-                planner.release(vm.name(), start.keys.kernel());
-            }
-            resumed.complete(null);
-        }
-        return resumed.thenApply(running -> KernelCommandLine.agentOptions(vm, addresses.apply(vm)));
+    /** Returns the VM's current start, or null. */
+    Start startOf(String vm) {
+        return starts.get(vm);
     }
 
-    /** Caches the image boot, if needed, when the root is mounted. Completes when the guest may be set up. */
-    CompletionStage<Void> agentResponded(String vm) {
-        Start start = starts.get(vm);
-        if (start != null && start.saving.isEmpty()) {
-            planner.release(vm, start.keys.kernel()); // The user's kernel arguments may have skipped the wait.
-        }
-        if (start == null || !planner.saves(vm, start.keys.image())) {
-            return CompletableFuture.completedFuture(null);
-        }
-        CompletableFuture<Void> resumed = new CompletableFuture<>();
-        // A VM has one snapshot at a time.
-        start.kernelSaved.whenComplete(
-                (done, failure) -> save(start, start.keys.image(), start.record.spec(), resumed));
-        return resumed;
+    /** Returns whether the VM was chosen to save the boot with that key. */
+    boolean saves(String vm, String key) {
+        return planner.saves(vm, key);
     }
 
-    /**
-     * Saves a boot at most once, because the guest is unique afterwards. Never fails.
-     *
-     * @param resumed completed when the guest runs again
-     */
-    private CompletionStage<Void> save(Start start, String key, ResolvedSpec spec, CompletableFuture<Void> resumed) {
-        String vm = spec.name();
-        if (!start.saving.add(key)) {
-            return start.kernelSaved.whenComplete((done, failure) -> resumed.complete(null));
-        }
-        Optional<RemoteMachine> machine =
-                saver == null || cache.find(key).isPresent() ? Optional.empty() : machines.apply(vm);
-        CompletionStage<Void> added = machine.isEmpty()
-                ? CompletableFuture.completedStage(null)
-                : catalog.holding(() -> snapshot(start.record.withSpec(spec), machine.get(), resumed)
-                                .thenCompose(saved -> add(key, saved)))
-                        // The waiting VMs read this node's copy of the cluster state.
-                        .thenCompose(committed -> catalog.current())
-                        .thenAccept(visible -> {});
-        return added.handle((done, failure) -> {
-            resumed.complete(null);
-            planner.release(vm, key);
-            if (failure != null) {
-                LOG.info("cannot cache the boot of VM {}: {}", vm, Causes.text(failure));
-            }
-            return null;
-        });
+    /** Lets the VMs continue that wait for this VM to save a boot. */
+    void release(String vm, String key) {
+        planner.release(vm, key);
     }
 
-    private CompletionStage<BaseSaver.Saved> snapshot(
-            VmRecord vm, RemoteMachine machine, CompletableFuture<Void> resumed) {
-        CompletableFuture<BaseSaver.Saved> saved = new CompletableFuture<>();
-        BaseSaver.Moment hooks = BaseSaver.Moment.now(() -> resumed.complete(null));
-        queues.accept(new HostActor.SaveBoot(
-                vm.name(),
-                missing -> saved.complete(BaseSaver.Saved.failed(missing.message())),
-                machine,
-                () -> saver.save(vm, machine, hooks, Keeping.WHOLE),
-                saved::complete));
-        return saved;
-    }
-
-    private CompletionStage<Void> add(String key, BaseSaver.Saved saved) {
-        return saved.error().isEmpty()
-                ? cache.add(key, saved.spec(), saved.storedBytes(), saved.pausedUs())
-                : CompletableFuture.failedFuture(new IllegalStateException(saved.error()));
+    /** Like {@link #release}, for a kernel boot that no VM can save. */
+    void neverSave(String vm, String kernelKey) {
+        impossible.add(kernelKey);
+        release(vm, kernelKey);
     }
 }

@@ -13,6 +13,7 @@ import dev.stardust.vm.agent.TestAgent;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.guest.AgentConnector;
 import dev.stardust.vm.guest.GuestAddresses;
+import dev.stardust.vm.guest.GuestAgents;
 import dev.stardust.vm.guest.GuestAgentsTest;
 import dev.stardust.vm.spec.Workload;
 import java.io.ByteArrayOutputStream;
@@ -25,6 +26,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
@@ -52,7 +54,7 @@ class GuestWorkTest {
     static Path built;
 
     /** Never caches a boot. */
-    private static final SavedBoots NO_BOOTS = new SavedBoots(null, false);
+    private static final GuestAgents.BootListener NO_BOOTS = vm -> CompletableFuture.completedStage(null);
 
     private static Path program;
 

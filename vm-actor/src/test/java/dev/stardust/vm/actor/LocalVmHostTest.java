@@ -49,7 +49,8 @@ class LocalVmHostTest {
                                 "a", data.resolve("network.json"), data, null, "sdbr0", null, false, LinkLocal.BLOCKED),
                         null),
                 new Hypervisors(KvmSupport.none("unused"), new QemuSupport(false, Accelerator.TCG, "unused")),
-                new SavedBoots(null, false),
+                null,
+                false,
                 Runnable::run,
                 StandardHooks::of);
     }

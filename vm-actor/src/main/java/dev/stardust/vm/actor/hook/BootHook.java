@@ -13,7 +13,7 @@ import java.util.List;
 record BootHook(HostServices host) implements VmHook {
     @Override
     public VmRecord configure(VmRecord vm, ResolvedSpec replaced, boolean fresh) throws IOException {
-        return host.boots().begin(vm, fresh, host.hypervisors());
+        return host.boots().begin(vm, fresh);
     }
 
     @Override
