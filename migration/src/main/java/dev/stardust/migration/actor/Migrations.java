@@ -5,66 +5,40 @@ import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.registry.Compare;
-import dev.stardust.cluster.registry.Entry;
 import dev.stardust.cluster.registry.Registry;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.cluster.registry.Txn;
 import dev.stardust.migration.core.Attempt;
-import dev.stardust.migration.core.Effect;
 import dev.stardust.migration.core.Event;
 import dev.stardust.migration.core.MachineReport;
 import dev.stardust.migration.core.MigrationCore;
 import dev.stardust.migration.core.MigrationLimits;
-import dev.stardust.migration.core.MigrationPhase;
-import dev.stardust.migration.core.MigrationRecord;
 import dev.stardust.migration.core.MigrationRouting;
 import dev.stardust.migration.core.MigrationSourceCore;
 import dev.stardust.migration.core.MigrationTargetCore;
 import dev.stardust.migration.core.PeerMessage;
 import dev.stardust.migration.core.RoundSoFar;
 import dev.stardust.migration.core.Terms;
-import dev.stardust.migration.core.WorkerCommand;
-import dev.stardust.migration.core.WorkerResult;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.VolumeEntry;
-import java.time.Duration;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 import java.util.function.Supplier;
-import java.util.function.UnaryOperator;
-import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
-import org.apache.pekko.actor.typed.Scheduler;
 import org.apache.pekko.actor.typed.javadsl.AbstractBehavior;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
-import org.apache.pekko.actor.typed.javadsl.AskPattern;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.Receive;
 import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 
 /**
  * The actor, at {@code /user/migrations}, that runs a host's incoming and outgoing live migrations. It holds at most
- * one {@link MigrationCore} state machine per VM and executes its effects.
+ * one {@link MigrationRun} per VM, and routes requests, events and the messages of other hosts to it.
  */
 public final class Migrations extends AbstractBehavior<Migrations.Command> {
     /** The actor's name. */
     public static final String NAME = "migrations";
-
-    private static final Duration RECOVERY_SCAN_INTERVAL = Duration.ofSeconds(3);
-    private static final Duration PIECE_WITHIN = Duration.ofSeconds(5);
-    private static final Duration PROGRESS_POLL_INTERVAL = Duration.ofSeconds(1);
-    private static final String CANCELLED = "the migration was cancelled";
-    private static final String PROGRESS_TIMER = "glance";
 
     /** A message to this actor. */
     public interface Command {}
@@ -123,7 +97,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     /** A local notification: a worker died, and the VM's machine with it. */
     public record MachineLost(String vm, String reason) implements Command {}
 
-    private record CoreEvent(Run run, Event event) implements Command {}
+    record CoreEvent(MigrationRun run, Event event) implements Command {}
 
     /** The VM spec to send to the target is ready. */
     private record Offered(Migrate order, String spec, Throwable failure) implements Command {}
@@ -131,49 +105,17 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     private record RecoveryScan() implements Command {}
 
     /** A timer tick to poll a worker for the progress of the current round. */
-    private record PollProgress(Attempt attempt) implements Command {}
+    record PollProgress(MigrationRun run, Attempt attempt) implements Command {}
 
-    private record RoundProgress(Attempt attempt, RoundSoFar round) implements Command {}
+    record ProgressPolled(Attempt attempt, RoundSoFar round) implements Command {}
 
-    private record Found(String vm, MachineReport report) implements Command {}
+    record Found(String vm, MachineReport report) implements Command {}
 
-    /** A running migration state machine. */
-    private static final class Run {
-        private final MigrationCore core;
-        private final String vm;
-        private final String attempt;
-        private final boolean source;
-        private final Set<Object> timers = new HashSet<>();
-        private int mibPerSecond;
-        private UnaryOperator<RoundSoFar> withCopies = UnaryOperator.identity();
-        private boolean hasTimeout;
-        /** The name of the target host; null unless this process has started the migration. */
-        private String target;
-
-        Run(MigrationCore core, String vm, String attempt, boolean source) {
-            this.core = core;
-            this.vm = vm;
-            this.attempt = attempt;
-            this.source = source;
-        }
-
-        /** Returns the key of a timer that is cancelled when the migration finishes. */
-        Object timer(String name) {
-            Object key = Map.entry(this, name);
-            timers.add(key);
-            return key;
-        }
-    }
-
-    private final ActorRef<Command> me;
-    private final TimerScheduler<Command> timers;
-    private final String self;
-    private final Registry registry;
+    private final MigrationRun.Host host;
     private final WorkerDriver worker;
-    private final Function<String, ActorRef<Command>> peers;
-    private final Supplier<Set<String>> localVms;
+    private final MigrationRecovery recovery;
     private final MigrationLimits limits;
-    private final Map<String, Run> runs = new HashMap<>();
+    private final Map<String, MigrationRun> runs = new HashMap<>();
     private final ProgressTracker progress = new ProgressTracker();
 
     private Migrations(
@@ -188,15 +130,19 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         super(context);
         // Inside withTimers, Pekko cannot infer the logger name, and would log under its own.
         context.setLoggerName(Migrations.class);
-        this.me = context.getSelf();
-        this.timers = timers;
-        this.self = self;
-        this.registry = registry;
         this.worker = worker;
-        this.peers = peers;
-        this.localVms = localVms;
         this.limits = limits;
-        timers.startTimerWithFixedDelay(new RecoveryScan(), RECOVERY_SCAN_INTERVAL);
+        host = new MigrationRun.Host(
+                self,
+                registry,
+                worker,
+                peers,
+                progress,
+                context.getSelf(),
+                timers,
+                context.getSystem().scheduler());
+        recovery = new MigrationRecovery(host, localVms, limits);
+        timers.startTimerWithFixedDelay(new RecoveryScan(), MigrationRecovery.SCAN_INTERVAL);
     }
 
     /**
@@ -227,7 +173,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
                 .onMessage(GetProgress.class, this::onGetProgress)
                 .onMessage(GetIndex.class, this::onGetIndex)
                 .onMessage(PollProgress.class, this::onPollProgress)
-                .onMessage(RoundProgress.class, this::onRoundProgress)
+                .onMessage(ProgressPolled.class, this::onProgressPolled)
                 .onMessage(PostCopyReport.class, this::onPostCopyReport)
                 .onMessage(PeerWire.class, this::onPeerWire)
                 .onMessage(GuestPaused.class, this::onGuestPaused)
@@ -244,7 +190,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
             return this;
         }
         worker.offered(m.attempt().vm(), m.spec())
-                .whenComplete((spec, failure) -> me.tell(new Offered(m, spec, failure)));
+                .whenComplete((spec, failure) -> host.actor().tell(new Offered(m, spec, failure)));
         return this;
     }
 
@@ -275,23 +221,16 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         if (SuspendedOffer.in(m.spec()).isPaused()) {
             own = own.withoutDowntimeLimit(); // Throttling would resume the guest.
         }
-        begin(
-                MigrationSourceCore.start(attempt, OfferFields.withTerms(m.spec(), terms), own),
-                attempt.vm(),
-                attempt.id(),
-                true);
-        Run run = runs.get(attempt.vm());
-        run.mibPerSecond = terms.mibPerSecond();
-        run.withCopies = worker.followCopies(attempt, m.spec(), terms.mibPerSecond());
-        run.hasTimeout = terms.timeoutS() > 0;
-        run.target = Picture.of(registry.now()).hostName(attempt.target());
-        timers.startTimerWithFixedDelay(run.timer(PROGRESS_TIMER), new PollProgress(attempt), PROGRESS_POLL_INTERVAL);
+        MigrationCore core = MigrationSourceCore.start(attempt, OfferFields.withTerms(m.spec(), terms), own);
+        MigrationRun run = new MigrationRun(host, core, attempt.vm(), attempt.id(), true);
+        begin(run);
+        run.supervise(attempt, m.spec(), terms);
         return this;
     }
 
     private Behavior<Command> onCancel(Cancel m) {
-        Run run = runs.get(m.vm());
-        if (run == null || !run.source) {
+        MigrationRun run = runs.get(m.vm());
+        if (run == null || !run.isSource()) {
             String why = run == null
                     ? notMigrating(m.vm())
                     : "too late to cancel the migration: VM " + m.vm()
@@ -300,7 +239,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
             return this;
         }
         m.replyTo().tell(new Answer(null, ""));
-        return feed(run, new Event.Cancel(CANCELLED));
+        return feed(run, MigrationRun.CANCEL);
     }
 
     /**
@@ -323,56 +262,22 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
 
     private Behavior<Command> onPostCopyReport(PostCopyReport m) {
         progress.postCopy(m.attempt().id(), m.progress());
-        Run run = runs.get(m.attempt().vm());
-        worker.servePages(m.attempt(), m.progress().session(), run == null ? 0 : run.mibPerSecond)
+        MigrationRun run = runs.get(m.attempt().vm());
+        worker.servePages(m.attempt(), m.progress().session(), run == null ? 0 : run.mibPerSecond())
                 .whenComplete((has, failure) -> m.replyTo()
                         .tell(new Answer(failure != null ? ErrorCode.CONFLICT : has ? null : ErrorCode.NOT_FOUND, "")));
         return this;
     }
 
     private Behavior<Command> onPollProgress(PollProgress m) {
-        Run run = runs.get(m.attempt().vm());
-        if (run != null && worker.isQueued(m.attempt())) {
-            progress.queued(run.attempt, System.nanoTime());
-            reportToVm(run);
-            return this;
-        }
-        if (run != null && !run.hasTimeout && progress.isStalled(run.attempt, System.nanoTime())) {
-            later(
-                    run,
-                    new Event.Cancel("the migration made no progress for " + ProgressTracker.STALL_LIMIT.toMinutes()
-                            + " minutes: see the logs of both hosts, or wait longer with --timeout"));
-        }
-        if (run != null && run.core.phase() == MigrationPhase.PREPARING && !worker.hasOfferedMachine(run.vm)) {
-            later(run, new Event.Cancel(SourceDriver.CHANGED));
-        }
-        CompletionStage<RoundSoFar> soFar = run == null || run.core.phase() != MigrationPhase.PREPARING
-                ? worker.soFar(m.attempt())
-                : AskPattern.<Command, MigrationProgress>ask(
-                                peers.apply(m.attempt().target()),
-                                replyTo -> new GetProgress(m.attempt().id(), replyTo),
-                                PIECE_WITHIN,
-                                getContext().getSystem().scheduler())
-                        .thenApply(target -> Objects.requireNonNullElse(target.going(), RoundSoFar.NONE))
-                        .thenApply(run.withCopies);
-        soFar.thenAccept(round -> me.tell(new RoundProgress(m.attempt(), round)));
+        m.run().pollProgress(m.attempt());
         return this;
     }
 
-    private Behavior<Command> onRoundProgress(RoundProgress m) {
+    private Behavior<Command> onProgressPolled(ProgressPolled m) {
         progress.roundProgress(m.attempt().id(), m.round());
-        Optional.ofNullable(runs.get(m.attempt().vm())).ifPresent(this::reportToVm);
+        Optional.ofNullable(runs.get(m.attempt().vm())).ifPresent(MigrationRun::reportToVm);
         return this;
-    }
-
-    /** Tells the VM's actor how far the migration is, and how to cancel it. */
-    private void reportToVm(Run run) {
-        if (run.target != null) {
-            worker.report(
-                    run.vm,
-                    progress.read(run.attempt).describe(run.target),
-                    () -> later(run, new Event.Cancel(CANCELLED)));
-        }
     }
 
     private Behavior<Command> onGetIndex(GetIndex m) {
@@ -386,17 +291,11 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
             return this;
         }
         Attempt attempt = message.attempt();
-        Run run = runs.get(attempt.vm());
-        switch (MigrationRouting.route(self, message, run != null)) {
-            case TO_CORE -> {
-                if (run.source) {
-                    progress.heard(run.attempt, message);
-                }
-                feed(run, new Event.Peer(message));
-            }
-            case NEW_TARGET -> begin(MigrationTargetCore.answering(message, limits), attempt.vm(), attempt.id(), false);
-            case RECOVER_TARGET ->
-                begin(MigrationTargetCore.recover(attempt, limits), attempt.vm(), attempt.id(), false);
+        MigrationRun run = runs.get(attempt.vm());
+        switch (MigrationRouting.route(host.id(), message, run != null)) {
+            case TO_CORE -> feed(run, new Event.Peer(message));
+            case NEW_TARGET -> beginAsTarget(MigrationTargetCore.answering(message, limits), attempt);
+            case RECOVER_TARGET -> beginAsTarget(MigrationTargetCore.recover(attempt, limits), attempt);
             case DROP ->
                 getContext().getLog().debug("dropped a '{}' message that belongs to no running migration", wire.kind());
         }
@@ -404,212 +303,45 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     }
 
     private Behavior<Command> onGuestPaused(GuestPaused m) {
-        Run run = runs.get(m.vm());
-        if (run != null) {
-            progress.paused(run.attempt);
-            feed(run, new Event.GuestPaused());
-        }
-        return this;
+        MigrationRun run = runs.get(m.vm());
+        return run == null ? this : feed(run, new Event.GuestPaused());
     }
 
     private Behavior<Command> onMachineLost(MachineLost m) {
-        Run run = runs.get(m.vm());
+        MigrationRun run = runs.get(m.vm());
         return run == null ? this : feed(run, new Event.WorkerLost(m.reason()));
     }
 
-    /**
-     * Level-triggered recovery: this periodic scan eventually finds every migration that a crashed node left
-     * unfinished.
-     */
     private Behavior<Command> onRecoveryScan() {
-        runs.values().forEach(this::checkTargetAlive);
-        Set<String> vms = new HashSet<>(localVms.get());
-        for (Entry entry : registry.now().under("migrations/")) {
-            String vm = entry.key().substring("migrations/".length());
-            if (record(vm)
-                    .filter(r -> r.state() == MigrationRecord.State.OPEN
-                            && r.attempt().source().equals(self))
-                    .isPresent()) {
-                vms.add(vm);
-            }
-        }
-        for (String vm : vms) {
-            if (!runs.containsKey(vm)) {
-                worker.run(new WorkerCommand.Inspect(vm, "")).whenComplete((result, failure) -> {
-                    if (failure == null && result instanceof WorkerResult.Report report) {
-                        me.tell(new Found(vm, report.report()));
-                    }
-                });
-            }
-        }
+        runs.values().forEach(MigrationRun::checkTargetAlive);
+        recovery.scan(runs.keySet());
         return this;
-    }
-
-    private void checkTargetAlive(Run run) {
-        if (run.source && run.core.phase() == MigrationPhase.COMMITTING) {
-            registry.current().thenAccept(state -> {
-                if (!Picture.of(state).mayRunAhead(run.vm)) {
-                    later(run, new Event.TargetEnded());
-                }
-            });
-        }
     }
 
     private Behavior<Command> onFound(Found m) {
-        boolean busy = runs.containsKey(m.vm());
-        switch (MigrationRouting.recovery(self, record(m.vm()), m.report(), busy)) {
-            case SOURCE -> {
-                String attempt = m.report().attempt().map(Attempt::id).orElse("");
-                begin(MigrationSourceCore.recover(self, m.vm(), limits), m.vm(), attempt, true);
-            }
-            case TARGET -> {
-                Attempt attempt = m.report().attempt().orElseThrow();
-                begin(MigrationTargetCore.recover(attempt, limits), m.vm(), attempt.id(), false);
-            }
-            case NONE -> {}
-        }
+        recovery.recover(m.vm(), m.report(), runs.containsKey(m.vm())).ifPresent(this::begin);
         return this;
     }
 
-    private Optional<MigrationRecord> record(String vm) {
-        try {
-            return registry.now().get(MigrationRecord.key(vm)).map(e -> MigrationRecord.parse(vm, e.value()));
-        } catch (IllegalArgumentException e) {
-            getContext().getLog().warn("cannot parse a migration record in the cluster state", e);
-            return Optional.empty();
-        }
+    private void beginAsTarget(MigrationCore core, Attempt attempt) {
+        begin(new MigrationRun(host, core, attempt.vm(), attempt.id(), false));
     }
 
-    private Behavior<Command> begin(MigrationCore core, String vm, String attempt, boolean source) {
-        Run run = new Run(core, vm, attempt, source);
-        runs.put(vm, run);
-        getContext()
-                .getLog()
-                .info("VM {}: this host is the {} of migration {}", vm, source ? "source" : "target", attempt);
-        return feed(run, new Event.Start());
+    private void begin(MigrationRun run) {
+        runs.put(run.vm(), run);
+        run.start();
+        forgetIfFinished(run);
     }
 
-    private Behavior<Command> feed(Run run, Event event) {
-        if (event instanceof Event.WorkerDone done
-                && done.command() instanceof WorkerCommand.PauseAndFinal
-                && done.result() instanceof WorkerResult.Round last) {
-            progress.round(run.attempt, last.stats(), true);
-        }
-        if (runs.get(run.vm) == run) {
-            if (event instanceof Event.WorkerDone done && done.command() instanceof WorkerCommand.StartSend) {
-                reportToVm(run);
-            }
-            for (Effect effect : run.core.on(event)) {
-                apply(run, effect);
-            }
-        }
+    private Behavior<Command> feed(MigrationRun run, Event event) {
+        run.feed(event);
+        forgetIfFinished(run);
         return this;
     }
 
-    private void apply(Run run, Effect effect) {
-        if (effect instanceof Effect.CommitTxn e) {
-            registry.commit(ofThisProcess(VolumeEntry.along(e.txn(), run.vm, registry.now())))
-                    .whenComplete((result, failure) -> later(
-                            run,
-                            failure == null
-                                    ? new Event.TxnDone(e.txn().requestId(), result.applied(), result.revision())
-                                    : new Event.TxnUnknown(e.txn().requestId())));
-        } else if (effect instanceof Effect.ReadRegistry e) {
-            read(e).whenComplete((state, failure) -> later(
-                    run,
-                    failure == null
-                            ? new Event.RegistryRead(e.readId(), state.get(e.key()))
-                            : new Event.RegistryReadFailed(e.readId())));
-        } else if (effect instanceof Effect.Tell e) {
-            peers.apply(e.host()).tell(PeerWire.of(e.message()));
-        } else if (effect instanceof Effect.Worker e) {
-            command(run, e.command());
-        } else if (effect instanceof Effect.SetTimer e) {
-            timers.startSingleTimer(
-                    run.timer(e.name()), new CoreEvent(run, new Event.Timer(e.name())), Duration.ofMillis(e.delayMs()));
-        } else if (effect instanceof Effect.Report e) {
-            report(run, e);
-        } else if (effect instanceof Effect.RoundReport e) {
-            progress.round(run.attempt, e.stats(), false);
-            progress.decided(run.attempt, e.decision());
-        } else if (effect instanceof Effect.Finished e) {
-            finish(run, e);
+    private void forgetIfFinished(MigrationRun run) {
+        if (run.isFinished()) {
+            runs.remove(run.vm(), run);
         }
-    }
-
-    /**
-     * Makes the transaction fail once the node has registered again. Otherwise a delayed abort from a dead process
-     * could take back a guest that its successor runs.
-     */
-    private Txn ofThisProcess(Txn txn) {
-        return registry.now()
-                .get(Kind.HOSTS.key(self))
-                .map(entered -> new Txn(
-                        txn.requestId() + "@" + entered.modRevision(),
-                        Stream.concat(
-                                        txn.when().stream(),
-                                        Stream.of(new Compare.AtRevision(entered.key(), entered.modRevision())))
-                                .toList(),
-                        txn.then(),
-                        txn.otherwise()))
-                .orElse(txn);
-    }
-
-    private CompletionStage<RegistryState> read(Effect.ReadRegistry read) {
-        return read.glance() ? CompletableFuture.completedStage(registry.now()) : registry.current();
-    }
-
-    private void command(Run run, WorkerCommand command) {
-        CompletionStage<WorkerResult> done = command instanceof WorkerCommand.StartSend start
-                ? startSend(start, run.mibPerSecond)
-                : worker.run(command);
-        done.whenComplete((result, failure) -> {
-            if (failure != null) {
-                later(run, new Event.WorkerFailed(command, Causes.text(failure)));
-                return;
-            }
-            later(run, new Event.WorkerDone(command, result));
-        });
-        if (command instanceof WorkerCommand.DiscardSource) {
-            progress.resumed(run.attempt);
-        }
-    }
-
-    private CompletionStage<WorkerResult> startSend(WorkerCommand.StartSend start, int mibPerSecond) {
-        ActorRef<Command> target = peers.apply(start.attempt().target());
-        Scheduler timer = getContext().getSystem().scheduler();
-        CompletionStage<WorkerResult> started =
-                worker.startSend(start, (id, offset) -> AskPattern.<Command, IndexPiece>ask(
-                                target, told -> new GetIndex(id, offset, told), PIECE_WITHIN, timer)
-                        .thenApply(IndexPiece::bytes));
-        return mibPerSecond == 0
-                ? started
-                : started.thenCompose(
-                        result -> worker.pace(start.attempt(), mibPerSecond).thenApply(paced -> result));
-    }
-
-    private void report(Run run, Effect.Report report) {
-        String detail = report.detail() == null || report.detail().isEmpty() ? "" : ": " + report.detail();
-        getContext().getLog().info("VM {}: migration {}{}", run.vm, report.phase(), detail);
-        if (run.source) {
-            progress.phase(run.attempt, report);
-            reportToVm(run);
-            if (report.phase() == MigrationPhase.DISCARDING) {
-                progress.resumed(run.attempt);
-            }
-        }
-    }
-
-    private void finish(Run run, Effect.Finished finished) {
-        getContext().getLog().info("VM {}: migration finished: {} {}", run.vm, finished.outcome(), finished.reason());
-        if (run.source) {
-            progress.ended(run.attempt, finished);
-        }
-        runs.remove(run.vm);
-        run.timers.forEach(timers::cancel);
-    }
-
-    private void later(Run run, Event event) {
-        me.tell(new CoreEvent(run, event));
     }
 }
