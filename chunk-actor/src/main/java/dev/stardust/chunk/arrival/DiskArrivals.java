@@ -318,7 +318,7 @@ public final class DiskArrivals implements AutoCloseable {
     private boolean recordLocation(ChunkId id, int extent, Collection<ArrivingMap> maps) {
         boolean[] here = {false};
         try {
-            store.locating(() -> {
+            store.collector().locating(() -> {
                 Optional<ChunkLocation> at = store.locateToKeep(id);
                 for (ArrivingMap map : at.isPresent() ? maps : List.<ArrivingMap>of()) {
                     map.put(extent, at.get());

@@ -17,6 +17,7 @@ import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.offline.ImageRecord.Origin;
 import dev.stardust.chunk.store.ChunkSource;
 import dev.stardust.chunk.store.ChunkStore;
+import dev.stardust.chunk.store.GarbageCollector;
 import dev.stardust.chunk.store.Posix;
 import dev.stardust.chunk.store.SweepReport;
 import dev.stardust.chunk.store.WriterLease;
@@ -246,12 +247,12 @@ public final class LocalStore implements AutoCloseable {
         }
     }
 
-    /** Frees the chunks and layers that no image or volume needs; see {@link ChunkStore#collect}. */
+    /** Frees the chunks and layers that no image or volume needs; see {@link GarbageCollector#collect}. */
     public SweepReport collect(boolean dryRun) throws IOException {
         if (!dryRun) {
             volumes.removeUnneededLayers();
         }
-        return chunks.collect(this::forEachChunk, segment -> false, dryRun);
+        return chunks.collector().collect(this::forEachChunk, segment -> false, dryRun);
     }
 
     private void forEachChunk(ChunkSource pieces, Consumer<ChunkId> needed) throws IOException {

@@ -5,6 +5,7 @@ import dev.stardust.chunk.file.SealedJson;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.store.ChunkSource;
 import dev.stardust.chunk.store.ChunkStore;
+import dev.stardust.chunk.store.Pace;
 import dev.stardust.chunk.store.Root;
 import dev.stardust.chunk.store.ScrubReport;
 import java.io.IOException;
@@ -51,10 +52,9 @@ final class StoreScrub {
     }
 
     ScrubResult run(long bytesPerSecond) throws IOException {
-        ScrubReport report = chunks.scrub(
-                begin(),
-                bytesPerSecond,
-                segment -> SealedJson.write(progressFile, KIND, VERSION, new Progress(segment + 1)));
+        ScrubReport report = chunks.scrubber(new Pace(bytesPerSecond))
+                .scrubFrom(
+                        begin(), segment -> SealedJson.write(progressFile, KIND, VERSION, new Progress(segment + 1)));
         List<ScrubResult.Touched> touchedImages = new ArrayList<>();
         for (ImageRecord image : images) {
             check(image.name(), (from, needed) -> ManifestStore.forEach(image.root(), from, needed), touchedImages);

@@ -263,7 +263,7 @@ public final class ChunkMover {
     }
 
     private void verify(Map<ChunkId, Long> copies) throws IOException {
-        Scrubber scrubber = new Scrubber(store, index, new Pace(0));
+        Scrubber scrubber = store.scrubber(new Pace(0));
         var bySegment =
                 copies.keySet().stream().collect(Collectors.groupingBy(id -> ChunkIndex.segment(copies.get(id))));
         for (Map.Entry<Integer, List<ChunkId>> segment : bySegment.entrySet()) {
@@ -331,7 +331,13 @@ public final class ChunkMover {
         }
     }
 
-    <T> T locked(ChunkStore.Collecting<T> step) throws IOException {
+    /** Work that excludes moves and garbage collection. */
+    @FunctionalInterface
+    interface Step<T> {
+        T run() throws IOException;
+    }
+
+    <T> T locked(Step<T> step) throws IOException {
         moving.lock();
         try {
             store.requireOpen();

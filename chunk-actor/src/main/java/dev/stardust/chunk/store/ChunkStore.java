@@ -7,7 +7,6 @@ import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.StoredChunk;
 import dev.stardust.chunk.crypto.DataKey;
 import java.io.IOException;
-import java.io.InterruptedIOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -19,11 +18,8 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.locks.Lock;
-import java.util.concurrent.locks.ReentrantLock;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
 import java.util.function.Consumer;
-import java.util.function.IntPredicate;
 
 /**
  * One host's content-addressed chunk store. It keeps each chunk once, in append-only segment files in a directory that
@@ -44,18 +40,13 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     private final SegmentLog segments;
     private final ConcurrentHashMap<ChunkId, Integer> pins = new ConcurrentHashMap<>();
 
-    private final Writers writers = new Writers();
     private final RecordLookup lookup;
 
     /** Every operation holds the read lock. Closing files takes the write lock. */
     private final ReentrantReadWriteLock life = new ReentrantReadWriteLock();
 
-    /** Callers that record chunk locations hold the read lock. Moving chunks takes the write lock. */
-    private final ReentrantReadWriteLock layout = new ReentrantReadWriteLock();
-
-    private final ReentrantLock collecting = new ReentrantLock();
-
     private final ChunkMover mover;
+    private final GarbageCollector collector;
     private final TierReads reads = new TierReads();
 
     private boolean closed;
@@ -69,6 +60,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         segments = ledger.segments();
         lookup = new RecordLookup(index, segments, quarantine, reads);
         mover = new ChunkMover(this, lookup, index, ledger, life.writeLock());
+        collector = new GarbageCollector(this, index, ledger);
     }
 
     /**
@@ -137,6 +129,15 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         return mover;
     }
 
+    public GarbageCollector collector() {
+        return collector;
+    }
+
+    /** Starts a scrub that reads at the given pace. */
+    public Scrubber scrubber(Pace pace) {
+        return new Scrubber(this, index, lookup, pace);
+    }
+
     /** Returns the host's read statistics. Internal: not part of the supported API. */
     public TierReads reads() {
         return reads;
@@ -165,8 +166,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
 
     /** Acquires a lease that protects a writer's chunks from garbage collection; see {@link WriterLease}. */
     public WriterLease lease() {
-        long began = writers.begin();
-        return new WriterLease(this, () -> writers.end(began));
+        return collector.lease();
     }
 
     /**
@@ -398,125 +398,8 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         }
     }
 
-    /**
-     * Runs garbage collection: frees the chunks that are neither referenced by the root nor pinned. It waits for
-     * writers that already hold a lease, but reads and writes continue. It is safe to interrupt or crash at any point.
-     *
-     * @param root lists all chunks to keep; called once all earlier writers have finished
-     * @param held tests whether a reader uses recorded {@link ChunkLocation}s in a segment ({@link #locating})
-     * @param dryRun only report how much would be freed
-     * @throws IOException if another collection is running, the root cannot be read, or the disk fails; no data is
-     *     lost
-     */
-    public SweepReport collect(Root root, IntPredicate held, boolean dryRun) throws IOException {
-        return exclusively(() -> {
-            writers.nextEpoch(index::nextEpoch);
-            try {
-                writers.awaitEarlier();
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-                throw new InterruptedIOException(
-                        "garbage collection was interrupted while waiting for earlier writes to finish");
-            }
-            root.forEach(this, id -> index.touchAll(ChunkIndex.fingerprint(id)));
-            pins.keySet().forEach(id -> index.touchAll(ChunkIndex.fingerprint(id)));
-            return new Sweeper(this, index, segments, held, dryRun).sweep();
-        });
-    }
-
-    /** Returns a number that changes whenever a garbage collection starts. */
-    public long epoch() {
-        return writers.epoch();
-    }
-
-    /** Returns the {@link #epoch} that the latest completed {@link Marking} started. Earlier garbage is freed. */
-    public long collectedEpoch() {
-        return writers.collectedEpoch();
-    }
-
-    /** Starts a stepwise garbage collection. Fails while another collection is freeing space. */
-    public Marking mark() throws IOException {
-        return exclusively(() -> new Marking(this, index, ledger, writers));
-    }
-
-    /** A step of a collection. */
-    @FunctionalInterface
-    interface Collecting<T> {
-        T run() throws IOException;
-    }
-
-    <T> T exclusively(Collecting<T> step) throws IOException {
-        if (!collecting.tryLock()) {
-            throw new IOException("garbage collection is already running in this chunk store: wait for it to finish");
-        }
-        try {
-            return mover.locked(step);
-        } finally {
-            collecting.unlock();
-        }
-    }
-
     Set<ChunkId> pins() {
         return pins.keySet();
-    }
-
-    /** Receives the progress of a scrub. */
-    @FunctionalInterface
-    public interface ScrubListener {
-        /**
-         * Called when a segment is checked and its damaged records are quarantined. A later scrub may resume after it.
-         */
-        void checked(int segment) throws IOException;
-    }
-
-    /**
-     * Reads all chunks from the disk and verifies their hashes. A damaged chunk is durably quarantined and treated as
-     * missing, so that the next put of that chunk repairs it. Reads and writes continue during the scrub.
-     *
-     * @param from the number of the first segment to check; 0 for all
-     * @param bytesPerSecond the read rate limit; 0 for none
-     */
-    public ScrubReport scrub(int from, long bytesPerSecond, ScrubListener listener) throws IOException {
-        Scrubber scrubber = new Scrubber(this, index, new Pace(bytesPerSecond));
-        sync();
-        for (int number : segments.numbers()) {
-            if (number >= from) {
-                lookup.quarantine(scrubber.scrub(number));
-                listener.checked(number);
-            }
-        }
-        return scrubber.report();
-    }
-
-    /** Like {@link #scrub}, for one segment, which may be gone. Internal: not part of the supported API. */
-    public ScrubReport scrubSegment(int number, Pace pace) throws IOException {
-        Scrubber scrubber = new Scrubber(this, index, pace);
-        sync();
-        if (has(number)) {
-            lookup.quarantine(scrubber.scrub(number));
-        }
-        return scrubber.report();
-    }
-
-    /** Runs {@code noting} while no chunk can move, so that it can safely record chunk locations. */
-    public void locating(Noting noting) throws IOException {
-        layout.readLock().lock();
-        try {
-            noting.run();
-        } finally {
-            layout.readLock().unlock();
-        }
-    }
-
-    /** An action that records chunk locations; see {@link #locating}. */
-    @FunctionalInterface
-    public interface Noting {
-        void run() throws IOException;
-    }
-
-    /** Returns the lock that a {@link Sweeper} holds while it moves chunks. */
-    Lock layout() {
-        return layout.writeLock();
     }
 
     /** Returns whether a segment exists. */
@@ -542,11 +425,6 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         } finally {
             leave();
         }
-    }
-
-    /** For a {@link Sweeper}: starts a new segment, so that the current one can be swept. */
-    void roll() throws IOException {
-        ledger.roll(segments.home());
     }
 
     /**

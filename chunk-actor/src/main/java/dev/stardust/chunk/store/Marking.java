@@ -27,7 +27,7 @@ public final class Marking {
 
     /** Makes {@link #isSettled} also wait for the writers that have started up to now. */
     public void hold() throws IOException {
-        epoch = store.exclusively(() -> {
+        epoch = store.collector().exclusively(() -> {
             requireLatest();
             writers.nextEpoch(() -> {});
             return writers.epoch();
@@ -52,7 +52,7 @@ public final class Marking {
 
     /** Frees all unmarked chunks by punching holes, without moving any chunk. */
     public SweepReport free() throws IOException {
-        return store.exclusively(() -> {
+        return store.collector().exclusively(() -> {
             requireLatest();
             if (!isSettled()) {
                 throw new IOException(

@@ -9,10 +9,15 @@ import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Performs one scrub of a chunk store: reads every record in the given segments and verifies its checksum and hash. */
-final class Scrubber {
+/**
+ * One scrub of a chunk store: reads records from the disk and verifies their checksums and hashes. A damaged chunk is
+ * durably quarantined and treated as missing, so that the next put of that chunk repairs it. Reads and writes continue
+ * during the scrub.
+ */
+public final class Scrubber {
     private final ChunkStore store;
     private final ChunkIndex index;
+    private final RecordLookup lookup;
     private final Pace pace;
     private final List<Damage> damages = new ArrayList<>();
     private long records;
@@ -20,20 +25,55 @@ final class Scrubber {
     private long rawBytes;
     private boolean pastCache = true;
 
-    Scrubber(ChunkStore store, ChunkIndex index, Pace pace) {
+    Scrubber(ChunkStore store, ChunkIndex index, RecordLookup lookup, Pace pace) {
         this.store = store;
         this.index = index;
+        this.lookup = lookup;
         this.pace = pace;
     }
 
-    ScrubReport report() {
+    /** Receives the progress of a scrub. */
+    @FunctionalInterface
+    public interface Listener {
+        /**
+         * Called when a segment is checked and its damaged records are quarantined. A later scrub may resume after it.
+         */
+        void checked(int segment) throws IOException;
+    }
+
+    /**
+     * Checks the segments in ascending order.
+     *
+     * @param first the number of the first segment to check; 0 for all
+     */
+    public ScrubReport scrubFrom(int first, Listener listener) throws IOException {
+        store.sync();
+        for (int number : store.segmentNumbers()) {
+            if (number >= first) {
+                lookup.quarantine(scrub(number));
+                listener.checked(number);
+            }
+        }
+        return report();
+    }
+
+    /** Checks one segment, which may be gone. */
+    public ScrubReport scrubSegment(int number) throws IOException {
+        store.sync();
+        if (store.has(number)) {
+            lookup.quarantine(scrub(number));
+        }
+        return report();
+    }
+
+    private ScrubReport report() {
         return new ScrubReport(records, diskBytes, rawBytes, pastCache, List.copyOf(damages));
     }
 
     /**
      * Checks a segment and returns its damaged records that are still indexed. The segment may be deleted concurrently.
      */
-    List<Damage> scrub(int segment) throws IOException {
+    private List<Damage> scrub(int segment) throws IOException {
         List<Damage> here = new ArrayList<>();
         SegmentIndex expected = store.records(segment);
         try (DiskReader disk = DiskReader.open(SegmentFile.path(store.folder(), segment))) {

@@ -4,6 +4,7 @@ import dev.stardust.chunk.chunk.CorruptChunkException;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.util.List;
+import java.util.concurrent.locks.Lock;
 import java.util.function.IntPredicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -23,7 +24,9 @@ final class Sweeper {
 
     private final ChunkStore store;
     private final ChunkIndex index;
+    private final SegmentLedger ledger;
     private final SegmentLog segments;
+    private final Lock layout;
     private final IntPredicate held;
     private final boolean dryRun;
     private long liveBytes;
@@ -35,13 +38,16 @@ final class Sweeper {
     /**
      * Creates a sweeper for one collection.
      *
+     * @param layout keeps callers from recording chunk locations
      * @param held tests whether a reader uses recorded locations in a segment, whose chunks then must not move;
      *     called while no new locations can be recorded
      */
-    Sweeper(ChunkStore store, ChunkIndex index, SegmentLog segments, IntPredicate held, boolean dryRun) {
+    Sweeper(ChunkStore store, ChunkIndex index, SegmentLedger ledger, Lock layout, IntPredicate held, boolean dryRun) {
         this.store = store;
         this.index = index;
-        this.segments = segments;
+        this.ledger = ledger;
+        this.segments = ledger.segments();
+        this.layout = layout;
         this.held = held;
         this.dryRun = dryRun;
     }
@@ -53,7 +59,7 @@ final class Sweeper {
         if (!dryRun) {
             locked(this::cutTail);
             try {
-                store.roll();
+                ledger.roll(segments.home()); // The active segment cannot be swept.
             } catch (DiskFullException e) {
                 full = e;
             }
@@ -84,11 +90,11 @@ final class Sweeper {
     }
 
     private void locked(Work work) throws IOException {
-        store.layout().lock();
+        layout.lock();
         try {
             work.run();
         } finally {
-            store.layout().unlock();
+            layout.unlock();
         }
     }
 

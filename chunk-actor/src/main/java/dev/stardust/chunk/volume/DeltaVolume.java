@@ -3,17 +3,10 @@ package dev.stardust.chunk.volume;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.chunk.NativeBuffer;
-import dev.stardust.chunk.crypto.FileKey;
 import dev.stardust.chunk.crypto.Keyring;
 import dev.stardust.chunk.manifest.Manifest;
-import dev.stardust.chunk.store.AtomicFile;
-import dev.stardust.chunk.store.DiskFullException;
-import dev.stardust.chunk.store.HoleFinder;
 import dev.stardust.chunk.store.NativeFile;
-import dev.stardust.cluster.retry.Retry;
-import dev.stardust.cluster.retry.RetryPolicy;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
@@ -40,28 +33,17 @@ public final class DeltaVolume implements Volume {
     /** The maximum size of a writable disk: 8 TiB. */
     public static final long MAX_SIZE_BYTES = Manifest.MAX_SIZE_BYTES / 8;
 
-    private static final long FREED_BYTES = 32 << 20;
     private static final long MAP_PAGE_SPAN_BYTES = (long) DeltaFormat.PAGE_BLOCKS * BLOCK_BYTES;
 
     /** From this length on, zeros over a hole of the base are not recorded. A guest may discard a whole empty disk. */
     private static final long LONG_DISCARD_BYTES = 16 << 20;
 
-    private static final RetryPolicy LOCK_WAIT = RetryPolicy.FAST.withinSeconds(2);
-
-    private NativeFile file;
-    private DeltaData data;
-
-    /** Null unless the file is being encrypted. */
-    private DeltaEncryption encryption;
-
+    private final DeltaFile file;
     private Volume base;
-    private DeltaFormat.Header header;
 
     /** Less than the size in the header between {@link #growFile} and {@link #growToBase}. */
     private volatile long sizeBytes;
 
-    private final long dataPosition;
-    private final HoleFinder holes = new HoleFinder();
     private final BlockMap map;
     private final NativeBuffer block = new NativeBuffer(BLOCK_BYTES);
 
@@ -73,24 +55,14 @@ public final class DeltaVolume implements Volume {
     /** The host's free-space reserve; null if this volume may fill the host's disk. */
     private Headroom headroom;
 
-    /** The data from this offset on is unused, and may still take space. */
-    private long obsoleteFrom = Long.MAX_VALUE;
-
     private boolean unsynced;
     private boolean closed;
-    private IOException failure;
 
-    private DeltaVolume(NativeFile file, Volume base, ChunkId baseManifest, boolean writable) throws IOException {
+    private DeltaVolume(DeltaFile file, Volume base) {
         this.file = file;
         this.base = base;
         sizeBytes = base.sizeBytes();
-        header = checkHeader(file, sizeBytes, baseManifest);
-        dataPosition = header.dataPosition();
-        FileKey key = header.key();
-        data = key == null
-                ? new DeltaData.Plain(file, dataPosition)
-                : new EncryptedData(file, dataPosition, key.resolve(file.path()));
-        map = BlockMap.open(file, header, sizeBytes, writable);
+        map = file.map();
     }
 
     /**
@@ -105,46 +77,17 @@ public final class DeltaVolume implements Volume {
         return open(path, base, baseManifest, NativeFile::openWrite);
     }
 
-    /** Opens the file. Tests replace it to simulate power failures. */
-    @FunctionalInterface
-    interface Opener {
-        NativeFile open(Path path) throws IOException;
-    }
-
-    static DeltaVolume open(Path path, Volume base, ChunkId baseManifest, Opener opener) throws IOException {
+    static DeltaVolume open(Path path, Volume base, ChunkId baseManifest, DeltaFile.Opener opener) throws IOException {
         long size = base.sizeBytes();
         if (size < 1 || size > MAX_SIZE_BYTES) {
             throw new IOException("a writable disk must have 1 to " + MAX_SIZE_BYTES + " bytes, not " + size);
         }
-        if (!Files.exists(path)) {
-            create(path, size, baseManifest);
-        }
-        NativeFile file = opener.open(path);
-        try {
-            if (!lock(file, true)) {
-                throw new IOException(path + " is in use: another VM or command has this disk open");
-            }
-            DeltaEncryption.cancel(path);
-            if (Keyring.of(path).isEmpty() || DeltaFormat.header(file).key() != null || DeltaEncryption.isPlain(path)) {
-                return new DeltaVolume(file, base, baseManifest, true);
-            }
-        } catch (IOException e) {
-            file.close();
-            throw e;
-        }
-        file.close(); // Its encrypted copy replaced it before it was locked.
-        return open(path, base, baseManifest, opener);
+        return new DeltaVolume(DeltaFile.openWritable(path, size, baseManifest, opener), base);
     }
 
     /** Opens a frozen delta file without locking it. Closing the volume closes the base. */
     static DeltaVolume openFrozen(Path path, Volume base, ChunkId baseManifest) throws IOException {
-        NativeFile file = NativeFile.openRead(path);
-        try {
-            return readOnly(file, base, baseManifest);
-        } catch (IOException e) {
-            file.close();
-            throw e;
-        }
+        return new DeltaVolume(DeltaFile.openReadOnly(path, base.sizeBytes(), baseManifest, false), base);
     }
 
     /**
@@ -153,61 +96,13 @@ public final class DeltaVolume implements Volume {
      * @throws IOException if a writable volume has it open
      */
     public static DeltaVolume openReadOnly(Path path, Volume base, ChunkId baseManifest) throws IOException {
-        NativeFile file = NativeFile.openRead(path);
-        try {
-            if (!lock(file, false)) {
-                throw new IOException(path + " is in use: another VM or command has this disk open for writing");
-            }
-            return readOnly(file, base, baseManifest);
-        } catch (IOException e) {
-            file.close();
-            throw e;
-        }
+        return new DeltaVolume(DeltaFile.openReadOnly(path, base.sizeBytes(), baseManifest, true), base);
     }
 
     /** Makes writes to new blocks fail as on a full disk once only the host's reserve ({@link Headroom}) is free. */
     public synchronized DeltaVolume leavingHeadroom() {
         headroom = new Headroom();
         return this;
-    }
-
-    private static DeltaVolume readOnly(NativeFile file, Volume base, ChunkId baseManifest) throws IOException {
-        return new DeltaVolume(file, base, baseManifest, false);
-    }
-
-    /** The node locks a file briefly at the start and the end of its encryption. */
-    private static boolean lock(NativeFile file, boolean exclusive) throws IOException {
-        Retry retry = LOCK_WAIT.start();
-        while (!(exclusive ? file.tryLock() : file.tryLockShared())) {
-            if (Keyring.of(file.path()).isEmpty() || !retry.pause()) {
-                return false;
-            }
-        }
-        return true;
-    }
-
-    private static void create(Path path, long size, ChunkId baseManifest) throws IOException {
-        AtomicFile.write(path, file -> {
-            DeltaFormat.Header header = new DeltaFormat.Header(
-                    size, baseManifest, FileKey.forNew(path).orElse(null));
-            DeltaFormat.writeHeader(file, header);
-            BlockMap.create(file, header);
-        });
-    }
-
-    private static DeltaFormat.Header checkHeader(NativeFile file, long size, ChunkId baseManifest) throws IOException {
-        DeltaFormat.Header h = DeltaFormat.header(file);
-        // Upper layers grow first, so an interrupted growth leaves them larger than their disk.
-        boolean isAhead = h.hasGrown() && h.sizeBytes() > size && DiskLayers.isUpperLayer(h.baseManifest());
-        if ((h.sizeBytes() != size && !isAhead)
-                || (baseManifest != null && !h.baseManifest().equals(baseManifest))) {
-            throw new CorruptChunkException(file.path() + " belongs to base " + h.baseManifest() + " of "
-                    + h.sizeBytes() + " bytes, not to " + baseManifest + " of " + size);
-        }
-        if (file.size() < h.fileBytes()) {
-            throw new CorruptChunkException(file.path() + " is truncated");
-        }
-        return h;
     }
 
     @Override
@@ -243,7 +138,7 @@ public final class DeltaVolume implements Volume {
             long run = map.run(b, DeltaFormat.blocks(end));
             int n = (int) (Math.min(end, (b + Math.abs(run)) * BLOCK_BYTES) - at);
             if (run > 0) {
-                data.read(at, address + (at - offset), n);
+                file.read(at, address + (at - offset), n);
             } else {
                 base.read(at, address + (at - offset), n);
             }
@@ -259,12 +154,8 @@ public final class DeltaVolume implements Volume {
         if (!map.present().contains(b)) {
             return base.extent(offset, runBytes(offset, length));
         }
-
-        long at = dataPosition + offset;
-        long next = file.nextData(at);
-        return next > at
-                ? -runBytes(offset, Math.min(length, next - at))
-                : runBytes(offset, Math.min(length, holes.nextHole(file, at) - at));
+        long stored = file.extent(offset, length);
+        return stored < 0 ? -runBytes(offset, -stored) : runBytes(offset, stored);
     }
 
     /** Returns how many bytes from {@code offset} this delta has, or the negated length of its gap. */
@@ -284,10 +175,10 @@ public final class DeltaVolume implements Volume {
         checkWritable();
         if (length > 0) {
             if (headroom != null && !isHere(offset, length)) {
-                headroom.check(file);
+                file.checkHeadroom(headroom);
             }
             copyUpEdges(offset, length);
-            writeData(offset, address, length);
+            file.write(offset, address, length);
             noteWritten(offset, length);
         }
     }
@@ -301,7 +192,7 @@ public final class DeltaVolume implements Volume {
             long count = Math.min(end - at, MAP_PAGE_SPAN_BYTES - at % MAP_PAGE_SPAN_BYTES);
             if (count < LONG_DISCARD_BYTES || run(at, count) != -count || base.extent(at, count) != -count) {
                 copyUpEdges(at, count);
-                zeroData(at, count);
+                file.zero(at, count);
                 noteWritten(at, count);
             }
             at += count;
@@ -320,65 +211,18 @@ public final class DeltaVolume implements Volume {
         }
     }
 
-    private void writeData(long offset, long address, int length) throws IOException {
-        data.write(offset, address, length);
-        if (encryption != null) {
-            encryption.changed(offset, length, false);
-        }
-    }
-
-    private void zeroData(long offset, long length) throws IOException {
-        holes.reset();
-        data.zero(offset, length);
-        if (encryption != null) {
-            encryption.changed(offset, length, true);
-        }
-    }
-
     /**
      * Does one short step of encrypting a plain file. Returns false if there was nothing to do.
      *
      * @param path the file's present name
      */
     synchronized boolean encryptSome(Path path) throws IOException {
-        if (closed || data instanceof EncryptedData) {
+        if (closed || file.isEncrypted()) {
             return false;
         }
         checkWritable();
-        try {
-            encryption = encryption == null ? new DeltaEncryption(path, file) : encryption;
-            if (!encryption.copySome()) {
-                switchToEncrypted(path);
-            }
-            return true;
-        } catch (IOException e) {
-            stopEncryption();
-            throw e;
-        }
-    }
-
-    private void switchToEncrypted(Path path) throws IOException {
-        NativeFile plain = file;
-        file = encryption.commit();
-        header = encryption.header();
-        holes.reset();
-        withoutReads(() -> data = encryption.data());
-        map.moveTo(file);
-        encryption = null;
-        try (plain) {
-            NativeFile.syncDirectory(path.getParent());
-        } catch (IOException e) {
-            failure = e; // A crash could bring the plain file back, without later writes.
-            throw e;
-        }
-    }
-
-    private void stopEncryption() throws IOException {
-        DeltaEncryption stopped = encryption;
-        encryption = null;
-        if (stopped != null) {
-            stopped.close();
-        }
+        file.encryptSome(path, this::withoutReads);
+        return true;
     }
 
     private boolean isHere(long offset, long length) {
@@ -402,7 +246,7 @@ public final class DeltaVolume implements Volume {
             long at = b * BLOCK_BYTES;
             int n = (int) Math.min(BLOCK_BYTES, sizeBytes - at);
             base.read(at, block.address(), n);
-            writeData(at, block.address(), n);
+            file.write(at, block.address(), n);
             map.add(b, b + 1);
         }
     }
@@ -410,21 +254,10 @@ public final class DeltaVolume implements Volume {
     @Override
     public synchronized void flush() throws IOException {
         checkWritable();
-        if (!unsynced) {
-            return;
-        }
-        try {
+        if (unsynced) {
             file.sync();
-            map.commit();
-        } catch (DiskFullException e) {
-            // On a copy-on-write file system, rewriting a map page can run out of space. The next flush writes it.
-            throw e;
-        } catch (IOException e) {
-            // The kernel may have dropped what it could not write and would call the next sync a success.
-            failure = e;
-            throw e;
+            unsynced = false;
         }
-        unsynced = false;
     }
 
     /**
@@ -432,26 +265,11 @@ public final class DeltaVolume implements Volume {
      * volume keeps its own until {@link #growToBase}.
      */
     synchronized void growFile(long largerBytes, ChunkId largerBase) throws IOException {
-        if (largerBytes <= header.sizeBytes()) {
+        if (largerBytes <= file.sizeBytes()) {
             return;
         }
         flush();
-        stopEncryption();
-        DeltaFormat.Header former = header;
-        DeltaFormat.Header larger = former.grown(largerBytes, largerBase);
-        holes.reset();
-        file.truncate(former.fileBytes()); // An interrupted attempt may have left map pages behind.
-        file.truncate(larger.fileBytes());
-        map.writeTail(larger);
-        try {
-            file.sync();
-            DeltaFormat.writeHeader(file, larger);
-        } catch (IOException e) {
-            failure = e; // It is unknown which layout counts.
-            throw e;
-        }
-        header = larger;
-        map.useLayout(larger);
+        file.grow(largerBytes, largerBase);
     }
 
     /** Takes on the size of the base, which has grown. {@link #growFile} must have made room. */
@@ -465,7 +283,7 @@ public final class DeltaVolume implements Volume {
 
     /** Starts to write all changed data to the host's disk, and waits only while that disk's queue is full. */
     synchronized void startWriteback() throws IOException {
-        file.startWriteback(0, Long.MAX_VALUE);
+        file.startWriteback();
     }
 
     /**
@@ -481,7 +299,7 @@ public final class DeltaVolume implements Volume {
         flush(); // Syncs the second copies. Punch the holes only after neither copy lists the blocks.
         for (BlockRange r : ranges) {
             long at = r.from() * BLOCK_BYTES;
-            zeroData(at, Math.min(r.to() * BLOCK_BYTES, sizeBytes) - at);
+            file.zero(at, Math.min(r.to() * BLOCK_BYTES, sizeBytes) - at);
         }
     }
 
@@ -540,26 +358,12 @@ public final class DeltaVolume implements Volume {
             map.add(b, end);
             b = end;
         }
-        file.sync(); // Makes the previous commit's second copies durable before this commit overwrites the first
-        // copies.
-        map.commit();
-        obsoleteFrom = 0;
+        file.abandonData();
     }
 
     /** Frees some of the space that {@link #keepOnlyBlockMap} gave up. Returns false if none was left. */
     synchronized boolean freeSome() throws IOException {
-        if (closed || obsoleteFrom >= sizeBytes) {
-            return false;
-        }
-        long next = file.nextData(dataPosition + obsoleteFrom);
-        long from = Math.max(obsoleteFrom, (next - dataPosition) & -FREED_BYTES);
-        if (next >= file.size() || from >= sizeBytes) {
-            obsoleteFrom = sizeBytes;
-            return false;
-        }
-        zeroData(from, Math.min(FREED_BYTES, sizeBytes - from));
-        obsoleteFrom = from + FREED_BYTES;
-        return true;
+        return !closed && file.freeSome(sizeBytes);
     }
 
     /**
@@ -631,16 +435,13 @@ public final class DeltaVolume implements Volume {
             return;
         }
         try {
-            if (failure == null) {
+            if (!file.hasFailed()) {
                 flush();
-                if (obsoleteFrom < sizeBytes) {
-                    zeroData(obsoleteFrom, sizeBytes - obsoleteFrom);
-                }
+                file.freeAll(sizeBytes);
             }
         } finally {
             withoutReads(() -> closed = true);
             file.close();
-            stopEncryption();
         }
     }
 
@@ -652,9 +453,6 @@ public final class DeltaVolume implements Volume {
 
     private void checkWritable() throws IOException {
         checkOpen();
-        if (failure != null) {
-            throw new IOException(
-                    file.path() + " accepts no more writes after a failed sync: " + failure.getMessage(), failure);
-        }
+        file.checkWritable();
     }
 }

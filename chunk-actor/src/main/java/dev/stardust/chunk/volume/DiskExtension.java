@@ -18,7 +18,7 @@ import java.util.OptionalLong;
 
 /**
  * Adds zeros at the end of a disk without copying its data. The node stages extent maps of the larger size, the process
- * that has the disk open calls {@link MachineDisk#extend}, and {@link #finish} puts the maps in place. The header of
+ * that has the disk open calls {@link DiskResizer#extend}, and {@link #finish} puts the maps in place. The header of
  * layer 0 decides whether the disk has grown, also after a crash. Methods block.
  *
  * <p>Internal: not part of the supported API.
@@ -85,7 +85,7 @@ public record DiskExtension(ChunkTier chunks, SharedMaps maps) {
     /** Gives a disk that no process has open a size that was staged. */
     public void apply(DiskLayers disk, long sizeBytes) throws IOException {
         try (MachineDisk open = MachineDisk.open(disk, MachineDisk.Ground.of(chunks), MachineDisk.Use.WRITE)) {
-            open.extend(sizeBytes);
+            open.resizer().extend(sizeBytes);
         } finally {
             settle(disk, sizeBytes);
         }

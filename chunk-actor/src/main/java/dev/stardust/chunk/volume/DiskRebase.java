@@ -78,7 +78,7 @@ public final class DiskRebase {
         }
     }
 
-    /** Returns the extent map that {@link MachineDisk#grow} rebases the disk onto. */
+    /** Returns the extent map that {@link DiskResizer#grow} rebases the disk onto. */
     public static Path nextExtents(DiskLayers disk) {
         return with(disk.extents(), NEW);
     }

@@ -95,7 +95,7 @@ final class ExtentFile implements Extents {
     /** Writes the extents of a part of a manifest, atomically and durably. The part's id takes the place of the root. */
     static void write(Path file, Manifest manifest, ManifestPart part, ChunkStore store, Kind kind) throws IOException {
         ByteBuffer b = header(part.id(), part.count(), part.end(), store.uuid(), (long) part.count() * ENTRY_BYTES);
-        store.locating(() -> {
+        store.collector().locating(() -> {
             boolean whole = true;
             for (int i = 0; i < part.count(); i++) {
                 whole &= putEntry(b, entry(i), manifest, part.first() + i, store, kind);

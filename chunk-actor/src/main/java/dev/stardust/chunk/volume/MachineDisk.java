@@ -1,20 +1,12 @@
 package dev.stardust.chunk.volume;
 
-import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
-import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.store.ChunkReader;
 import dev.stardust.chunk.store.ChunkSink;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.NavigableMap;
-import java.util.Optional;
-import java.util.TreeMap;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongConsumer;
 
@@ -67,32 +59,18 @@ public final class MachineDisk implements Volume {
         }
     }
 
-    private static final int THAWED_BLOCKS = 4096;
     private static final long REST_NS = 1_000_000;
 
     private final DiskLayers files;
     private final Ground grounds;
     private final Use use;
-
-    /** The layers above the chunks, by number. */
-    private final TreeMap<Integer, DeltaVolume> layers = new TreeMap<>();
-
-    /** Layer 0. After a rebase it holds no data, and only records which blocks were written before the rebase. */
-    private DeltaVolume first;
-
-    private volatile OverlaidVolume ground;
-    private volatile DeltaVolume top;
+    private final LayerStack stack;
 
     /** Held while lower layers are merged or rebased. Acquire it before the lock on this. */
     private final Object maintenanceLock = new Object();
 
     private final DiskDeduplication deduplication = new DiskDeduplication(this, maintenanceLock);
-
-    /** The next top layer, created in advance. */
-    private DeltaVolume next;
-
-    /** Null unless the disk is growing. */
-    private DiskMirror mirror;
+    private final DiskResizer resizer;
 
     private volatile boolean closing;
     private boolean closed;
@@ -101,6 +79,8 @@ public final class MachineDisk implements Volume {
         this.files = files;
         this.grounds = grounds;
         this.use = use;
+        stack = new LayerStack(files, grounds, use);
+        resizer = new DiskResizer(this, maintenanceLock, stack, files, grounds);
     }
 
     /**
@@ -112,10 +92,11 @@ public final class MachineDisk implements Volume {
     public static MachineDisk open(DiskLayers files, Ground grounds, Use use) throws IOException {
         MachineDisk disk = new MachineDisk(files, grounds, use);
         try {
-            disk.open();
+            disk.stack.open();
+            disk.freeSpace(); // A crash may have interrupted a rebase.
             return disk;
         } catch (IOException | RuntimeException e) {
-            disk.closeFiles(new ArrayList<>());
+            disk.stack.close();
             throw e;
         }
     }
@@ -125,123 +106,68 @@ public final class MachineDisk implements Volume {
         return use == Use.WRITE;
     }
 
-    private void open() throws IOException {
-        ExtentMap map = ExtentMap.open(files.extents(files.ground()));
-        ground = new OverlaidVolume(grounds.open(map));
-        Optional<OverlayFiles> overlay = OverlayFiles.active(files);
-        if (overlay.isPresent()) {
-            requireDelta(files.ground());
-            ExtentMap sparse = ExtentMap.open(overlay.get().extents());
-            ground.overlay(sparse, openOverlay(sparse));
-        }
-        Volume below = ground;
-        for (int n = files.ground(); n <= files.top(); n++) {
-            if (n < files.top()) {
-                requireDelta(n);
-            }
-            top = delta(n, below, DiskLayers.below(n, map.manifest()));
-            layers.put(n, top);
-            below = top;
-        }
-        if (files.ground() == 0) {
-            first = layers.get(0);
-            return;
-        }
-        requireDelta(0);
-        first = delta(0, ground, null);
-        if (use == Use.WRITE) {
-            deleteLayersBelow(files.ground()); // Completes a rebase that a crash interrupted.
-            freeSpace();
-        }
-    }
-
     Volume openOverlay(ExtentMap map) throws IOException {
-        if (map.sizeBytes() > ground.sizeBytes()) {
-            throw new CorruptChunkException("the overlay of " + files.delta() + " belongs to a larger disk");
-        }
-        return grounds.openOverlay(map);
-    }
-
-    private void requireDelta(int layer) throws CorruptChunkException {
-        if (!Files.exists(files.delta(layer))) {
-            throw new CorruptChunkException(
-                    "cannot open the disk: its layer file " + files.delta(layer) + " is missing");
-        }
-    }
-
-    private DeltaVolume delta(int layer, Volume below, ChunkId id) throws IOException {
-        return switch (use) {
-            case WRITE -> DeltaVolume.open(files.delta(layer), below, id).leavingHeadroom();
-            case READ -> DeltaVolume.openReadOnly(files.delta(layer), below, id);
-            case FROZEN -> DeltaVolume.openFrozen(files.delta(layer), below, id);
-        };
+        return stack.openOverlay(map);
     }
 
     @Override
     public long sizeBytes() {
-        return top.sizeBytes();
+        return stack.top().sizeBytes();
     }
 
     @Override
     public void read(long offset, long address, int length) throws IOException {
-        DeltaVolume now = top;
+        DeltaVolume now = stack.top();
         try {
             now.read(offset, address, length);
         } catch (IOException e) {
-            if (now == top) {
+            if (now == stack.top()) {
                 throw e;
             }
         }
-        if (now != top) {
+        if (now != stack.top()) {
             read(offset, address, length); // The layer may have been closed or emptied during the read.
         }
     }
 
     @Override
     public synchronized long extent(long offset, long length) throws IOException {
-        return top.extent(offset, length);
+        return stack.top().extent(offset, length);
     }
 
     @Override
     public synchronized void write(long offset, long address, int length) throws IOException {
-        top.write(offset, address, length);
+        stack.top().write(offset, address, length);
         changed(offset, length);
     }
 
     @Override
     public synchronized void zero(long offset, long length) throws IOException {
-        top.zero(offset, length);
+        stack.top().zero(offset, length);
         changed(offset, length);
     }
 
     private void changed(long offset, long length) {
         deduplication.written(offset, length);
-        if (mirror != null) {
-            mirror.changed(offset, length);
-        }
+        resizer.written(offset, length);
     }
 
     /** {@inheritDoc} This includes writes to layers that have since been frozen. */
     @Override
     public synchronized void flush() throws IOException {
-        for (DeltaVolume layer : layers.values()) {
+        for (DeltaVolume layer : stack.deltas()) {
             layer.flush();
         }
     }
 
     /** Starts to write the changes to the host's disk, so that a later {@link #flush} is short. Internal: not part of the supported API. */
     public synchronized void startWriteback() throws IOException {
-        top.startWriteback();
+        stack.top().startWriteback();
     }
 
     /** Creates the next layer in advance, so that {@link #freeze} is instant. */
     public synchronized void prepareFreeze() throws IOException {
-        if (next == null) {
-            DiskRebase.finish(files.extents(), files.delta()); // It would delete the new layer later.
-            int number = layers.lastKey() + 1;
-            Files.deleteIfExists(files.extents(number)); // An earlier disk may have left this map behind.
-            next = delta(number, top, DiskLayers.below(number, null));
-        }
+        stack.prepareNext();
     }
 
     /**
@@ -252,11 +178,7 @@ public final class MachineDisk implements Volume {
     public synchronized int freeze() throws IOException {
         prepareFreeze();
         deduplication.cancel();
-        next.takeOverTracking(top);
-        layers.put(layers.lastKey() + 1, next);
-        top = next;
-        next = null;
-        return layers.lastKey();
+        return stack.push();
     }
 
     /** Undoes a {@link #freeze}, for example after a failed snapshot: merges the top layer into the one below. */
@@ -269,33 +191,7 @@ public final class MachineDisk implements Volume {
     }
 
     private synchronized boolean thawSome(int layer) throws IOException {
-        if (next != null || layers.size() < 2 || layers.lastKey() != layer) {
-            throw new IllegalArgumentException("cannot merge layer " + layer + " of " + files.delta()
-                    + ": it must be the top layer, above another layer, with no freeze pending");
-        }
-        DeltaVolume below = layers.lowerEntry(layer).getValue();
-        List<DeltaVolume.BlockRange> batch = top.firstPresent(THAWED_BLOCKS);
-        if (batch.isEmpty()) {
-            DeltaVolume empty = top;
-            below.takeOverTracking(empty);
-            layers.remove(layer);
-            top = below;
-            empty.closeWithoutBase();
-            Files.deleteIfExists(files.extents(layer));
-            Files.delete(files.delta(layer));
-            return false;
-        }
-        try (NativeBuffer block = new NativeBuffer(DeltaVolume.BLOCK_BYTES)) {
-            for (DeltaVolume.BlockRange range : batch) {
-                for (long b = range.from(); b < range.to(); b++) {
-                    top.readBlock(b, block.address());
-                    below.writeBlock(b, block.address());
-                }
-            }
-            below.flush();
-            top.discardBlocks(batch);
-            return true;
-        }
+        return stack.mergeSome(layer);
     }
 
     /**
@@ -322,131 +218,16 @@ public final class MachineDisk implements Volume {
     public void rebaseKeepingSpace(int layer) throws IOException {
         synchronized (maintenanceLock) {
             OverlaidVolume chunks = new OverlaidVolume(grounds.open(ExtentMap.open(files.extents(layer))));
-            Volume before = ground;
-            List<DeltaVolume> old;
+            Volume before = stack.ground();
+            List<DeltaVolume> replaced;
             synchronized (this) {
-                if (!layers.containsKey(layer) || layer == layers.firstKey() || chunks.sizeBytes() != sizeBytes()) {
-                    chunks.close();
-                    throw new IllegalArgumentException(
-                            "cannot rebase layer " + layer + " of " + files.delta() + " onto " + files.extents(layer)
-                                    + ": the layer is unknown or the lowest, or the sizes differ");
-                }
-                layers.get(layer).rebase(chunks);
-                first.rebase(chunks);
-                old = List.copyOf(layers.headMap(layer).values());
-                layers.headMap(layer).clear();
-                ground = chunks;
+                replaced = stack.rebase(layer, chunks);
             }
-            for (DeltaVolume each : old) {
-                if (each != first) {
-                    each.closeWithoutBase();
-                }
+            for (DeltaVolume each : replaced) {
+                each.closeWithoutBase();
             }
             before.close();
-            deleteLayersBelow(layer);
-        }
-    }
-
-    /**
-     * Rebases the disk onto the larger manifest of {@link DiskRebase#nextExtents}, while reads and writes continue. The
-     * result is that of {@link DiskRebase#onto}, also after a crash. The disk must not be frozen or tracked meanwhile.
-     * If the map is a link, the caller must then call {@link DiskRebase#finish}.
-     */
-    public void grow() throws IOException {
-        synchronized (maintenanceLock) {
-            ExtentMap target = ExtentMap.open(DiskRebase.nextExtents(files));
-            if (target.sizeBytes() < sizeBytes()) {
-                throw new IOException(
-                        "cannot shrink a disk from " + sizeBytes() + " to " + target.sizeBytes() + " bytes");
-            }
-            Path delta = DiskRebase.nextDelta(files);
-            Files.deleteIfExists(delta);
-            OverlaidVolume chunks = new OverlaidVolume(grounds.open(target));
-            DeltaVolume copy = null;
-            try {
-                copy = DeltaVolume.open(delta, chunks, target.manifest()).leavingHeadroom();
-                startMirror(copy, target).preCopy();
-                // These keep the switch short, which closes the old layers.
-                freeSpace();
-                flush();
-                switchTo(copy, chunks);
-            } finally {
-                synchronized (this) {
-                    mirror = null;
-                }
-                if (top != copy) {
-                    Files.deleteIfExists(delta);
-                    (copy == null ? chunks : copy).close();
-                }
-            }
-        }
-    }
-
-    /**
-     * Adds zeros at the end of the disk, without copying any data. {@link DiskExtension} must have staged the extent
-     * maps for that size, and must finish afterwards. The disk must not be frozen meanwhile. Does nothing if it is
-     * large enough. Internal: not part of the supported API.
-     */
-    public void extend(long largerBytes) throws IOException {
-        synchronized (maintenanceLock) {
-            if (largerBytes <= sizeBytes()) {
-                return;
-            }
-            requireOpen();
-            int sealed = DiskLayers.of(files.extents(), files.delta()).ground();
-            if (sealed > layerFiles().ground()) {
-                rebaseKeepingSpace(sealed); // The node was killed at the end of a snapshot.
-            }
-            ChunkId origin = SharedMaps.rootOf(DiskExtension.staged(files.extents(), largerBytes));
-            Volume unused = grounds.open(ExtentMap.open(DiskExtension.staged(files.extents(sealed), largerBytes)));
-            try {
-                unused = extendOnto(unused, origin);
-            } finally {
-                unused.close();
-            }
-        }
-    }
-
-    /** Returns the former image. */
-    private synchronized Volume extendOnto(Volume image, ChunkId origin) throws IOException {
-        deduplication.cancel();
-        NavigableMap<Integer, DeltaVolume> all = allLayers();
-        // Layer 0 goes last: its header commits the growth.
-        for (Map.Entry<Integer, DeltaVolume> layer : all.descendingMap().entrySet()) {
-            layer.getValue().growFile(image.sizeBytes(), DiskLayers.below(layer.getKey(), origin));
-        }
-        Volume former = ground.grow(image);
-        all.values().forEach(DeltaVolume::growToBase);
-        return former;
-    }
-
-    private synchronized NavigableMap<Integer, DeltaVolume> allLayers() {
-        TreeMap<Integer, DeltaVolume> all = new TreeMap<>(layers);
-        all.put(0, first);
-        if (next != null) {
-            all.put(layers.lastKey() + 1, next);
-        }
-        return all;
-    }
-
-    private synchronized DiskMirror startMirror(DeltaVolume copy, ExtentMap target) throws IOException {
-        mirror = new DiskMirror(this, copy, ExtentMap.open(files.extents(layers.firstKey())), target);
-        return mirror;
-    }
-
-    private synchronized void switchTo(DeltaVolume copy, OverlaidVolume chunks) throws IOException {
-        mirror.copyPending();
-        DiskRebase.commit(files);
-        top = copy;
-        closeFiles(new ArrayList<>()); // The copy has all their data, so a failure loses nothing.
-        layers.clear();
-        layers.put(0, copy);
-        first = copy;
-        next = null;
-        ground = chunks;
-        // A worker's sandbox does not let it rename a link, so the node completes that rebase.
-        if (!Files.isSymbolicLink(DiskRebase.nextExtents(files))) {
-            DiskRebase.finish(files.extents(), files.delta());
+            stack.deleteBelow(layer);
         }
     }
 
@@ -468,6 +249,10 @@ public final class MachineDisk implements Volume {
         }
     }
 
+    private synchronized Map<Integer, DeltaVolume> allLayers() {
+        return stack.all();
+    }
+
     boolean isClosing() {
         return closing;
     }
@@ -477,59 +262,39 @@ public final class MachineDisk implements Volume {
         return deduplication;
     }
 
+    /** Returns the operations that enlarge this disk. */
+    public DiskResizer resizer() {
+        return resizer;
+    }
+
     /** Returns the operations that copy this disk to another host. */
     public DiskTransfer transfer() {
         return new DiskTransfer(this, maintenanceLock);
     }
 
     synchronized DiskLayers layerFiles() {
-        return new DiskLayers(files.extents(), files.delta(), layers.firstKey(), layers.lastKey());
+        return stack.files();
     }
 
     /** Returns the layers, lowest first. */
     synchronized List<DeltaVolume> deltas() {
-        return List.copyOf(layers.values());
+        return List.copyOf(stack.deltas());
     }
 
     synchronized DeltaVolume firstLayer() {
-        return first;
+        return stack.first();
     }
 
     /** Takes no lock, because a device reset calls it and must not wait for a flush. */
     OverlaidVolume chunks() {
-        return ground;
+        return stack.ground();
     }
 
     /** Returns the blocks that any layer holds. */
     synchronized DirtyBlocks deltaBlocks() {
         DirtyBlocks present = new DirtyBlocks(DeltaFormat.blocks(sizeBytes()));
-        layers.values().forEach(layer -> present.addAll(layer.present()));
+        stack.deltas().forEach(layer -> present.addAll(layer.present()));
         return present;
-    }
-
-    /** Deletes the layers between layer 0 and {@code layer}, and records their written blocks in layer 0. */
-    private void deleteLayersBelow(int layer) throws IOException {
-        for (OverlayFiles overlay : OverlayFiles.all(files)) {
-            if (overlay.layer() < layer) {
-                if (Files.exists(overlay.marker()) && Files.exists(overlay.extents())) {
-                    first.keepOnlyBlockMap(OverlaidVolume.blocks(ExtentMap.open(overlay.extents())));
-                }
-                overlay.delete();
-            }
-        }
-        for (int n = 1; n < layer; n++) {
-            if (Files.exists(files.delta(n))) {
-                DeltaVolume old = delta(n, ground, null);
-                try {
-                    first.keepOnlyBlockMap(old.present());
-                } finally {
-                    old.closeWithoutBase();
-                }
-                Files.delete(files.delta(n));
-            }
-            Files.deleteIfExists(files.extents(n));
-        }
-        first.keepOnlyBlockMap(new DirtyBlocks(0));
     }
 
     /**
@@ -543,12 +308,12 @@ public final class MachineDisk implements Volume {
 
     /** Starts dirty block tracking with an empty set. */
     public synchronized void startTracking() {
-        top.startTracking();
+        stack.top().startTracking();
     }
 
     /** Stops dirty block tracking. */
     public synchronized void stopTracking() {
-        top.stopTracking();
+        stack.top().stopTracking();
     }
 
     /**
@@ -556,7 +321,7 @@ public final class MachineDisk implements Volume {
      * the set. Later writes are tracked for the next call.
      */
     public synchronized void drainDirty(LongConsumer consumer) {
-        top.drainDirty(consumer);
+        stack.top().drainDirty(consumer);
     }
 
     /** Reports all blocks that may currently differ from the disk's original image, in ascending order. */
@@ -576,7 +341,7 @@ public final class MachineDisk implements Volume {
     /** Returns the blocks that may differ from the manifest below the layers. */
     DirtyBlocks unsealedBlocks() {
         synchronized (maintenanceLock) {
-            DirtyBlocks blocks = ground.overlayBlocks();
+            DirtyBlocks blocks = stack.ground().overlayBlocks();
             blocks.addAll(deltaBlocks());
             return blocks;
         }
@@ -584,19 +349,18 @@ public final class MachineDisk implements Volume {
 
     /** Reads a block of 4096 bytes; beyond the disk's end it is zero. */
     public synchronized void readBlock(long number, long address) throws IOException {
-        top.readBlock(number, address);
+        stack.top().readBlock(number, address);
     }
 
     /** Writes a block of 4096 bytes; what lies beyond the disk's end is ignored. Zeros take no space. */
     public synchronized void writeBlock(long number, long address) throws IOException {
-        top.writeBlock(number, address);
+        stack.top().writeBlock(number, address);
         changed(number * DeltaVolume.BLOCK_BYTES, 1);
     }
 
     /** Flushes and closes all files. */
     @Override
     public void close() throws IOException {
-        List<IOException> failures = new ArrayList<>();
         closing = true;
         synchronized (maintenanceLock) {
             synchronized (this) {
@@ -604,35 +368,11 @@ public final class MachineDisk implements Volume {
                     return;
                 }
                 closed = true;
-                closeFiles(failures);
+                List<IOException> failures = stack.close();
+                if (!failures.isEmpty()) {
+                    throw failures.get(0);
+                }
             }
-        }
-        if (!failures.isEmpty()) {
-            throw failures.get(0);
-        }
-    }
-
-    private void closeFiles(List<IOException> failures) {
-        List<DeltaVolume> all = new ArrayList<>(layers.values());
-        if (first != null && !all.contains(first)) {
-            all.add(first);
-        }
-        if (next != null) {
-            all.add(next);
-        }
-        for (DeltaVolume layer : all) {
-            try {
-                layer.closeWithoutBase();
-            } catch (IOException e) {
-                failures.add(e);
-            }
-        }
-        try {
-            if (ground != null) {
-                ground.close();
-            }
-        } catch (IOException e) {
-            failures.add(e);
         }
     }
 }

@@ -279,7 +279,8 @@ class ChunkStoreDamageTest {
                 }
             });
             disk.room = 0;
-            assertTrue(store.collect((pieces, root) -> root.accept(id), segment -> false, false)
+            assertTrue(store.collector()
+                            .collect((pieces, root) -> root.accept(id), segment -> false, false)
                             .freedBytes()
                     > 200_000);
             assertTrue(Files.size(segment(dir)) < 21_000);
@@ -289,7 +290,8 @@ class ChunkStoreDamageTest {
             // Nothing else can be freed without free space.
             assertEquals(
                     0,
-                    store.collect((pieces, root) -> root.accept(id), segment -> false, true)
+                    store.collector()
+                            .collect((pieces, root) -> root.accept(id), segment -> false, true)
                             .freedBytes());
             disk.room = 300_000;
             random.nextBytes(left);

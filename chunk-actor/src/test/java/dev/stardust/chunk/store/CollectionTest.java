@@ -80,9 +80,9 @@ class CollectionTest {
             ids = fill(store, 0, 500);
             kept = everyThird(ids);
             long before = bytesOfSegments();
-            SweepReport would = store.collect(roots(kept), segment -> false, true);
+            SweepReport would = store.collector().collect(roots(kept), segment -> false, true);
             assertEquals(before, bytesOfSegments());
-            SweepReport report = store.collect(roots(kept), segment -> false, false);
+            SweepReport report = store.collector().collect(roots(kept), segment -> false, false);
             assertEquals(would.deadBytes(), report.deadBytes());
             assertEquals(would.liveBytes(), report.liveBytes());
             assertTrue(
@@ -95,7 +95,11 @@ class CollectionTest {
         try (ChunkStore store = open()) {
             check(store, ids, kept);
             assertEquals(kept.size(), store.stats().chunks());
-            assertEquals(0, store.collect(roots(kept), segment -> false, false).freedBytes());
+            assertEquals(
+                    0,
+                    store.collector()
+                            .collect(roots(kept), segment -> false, false)
+                            .freedBytes());
         }
     }
 
@@ -114,10 +118,10 @@ class CollectionTest {
         try (ChunkStore store = open()) {
             List<ChunkId> ids = fill(store, 0, 300);
             store.pin(ids.get(7));
-            store.collect(roots(List.of()), segment -> false, false);
+            store.collector().collect(roots(List.of()), segment -> false, false);
             check(store, ids, List.of(ids.get(7)));
             store.unpin(ids.get(7));
-            store.collect(roots(List.of()), segment -> false, false);
+            store.collector().collect(roots(List.of()), segment -> false, false);
             check(store, ids, List.of());
             assertEquals(0, store.stats().chunks());
         }
@@ -129,7 +133,7 @@ class CollectionTest {
             List<ChunkId> ids = fill(store, 0, 500);
             List<ChunkId> kept = everyThird(ids);
             ChunkLocation at = store.locate(kept.get(0)).orElseThrow();
-            store.collect(roots(kept), segment -> segment == at.segment(), false);
+            store.collector().collect(roots(kept), segment -> segment == at.segment(), false);
             assertEquals(at, store.locate(kept.get(0)).orElseThrow());
             assertTrue(Files.exists(SegmentFile.path(dir, at.segment())));
             for (int i = 0; i < ids.size(); i += 3) {
@@ -143,7 +147,7 @@ class CollectionTest {
         try (ChunkStore store = open()) {
             List<ChunkId> ids = fill(store, 0, 300);
             ChunkId again = ids.get(100);
-            store.collect((pieces, needed) -> assertEquals(0, put(store, 100)), segment -> false, false);
+            store.collector().collect((pieces, needed) -> assertEquals(0, put(store, 100)), segment -> false, false);
             assertArrayEquals(data(100), store.fetch(again));
             assertEquals(1, store.stats().chunks());
             assertTrue(put(store, 101) > 0);
@@ -164,13 +168,14 @@ class CollectionTest {
             CountDownLatch listed = new CountDownLatch(1);
             CompletableFuture<SweepReport> collection = CompletableFuture.supplyAsync(() -> {
                 try {
-                    return store.collect(
-                            (pieces, needed) -> {
-                                listed.countDown();
-                                roots.forEach(needed);
-                            },
-                            segment -> false,
-                            false);
+                    return store.collector()
+                            .collect(
+                                    (pieces, needed) -> {
+                                        listed.countDown();
+                                        roots.forEach(needed);
+                                    },
+                                    segment -> false,
+                                    false);
                 } catch (IOException e) {
                     throw new IllegalStateException(e);
                 }
@@ -191,11 +196,10 @@ class CollectionTest {
         try (ChunkStore store = open()) {
             List<ChunkId> ids = fill(store, 0, 300);
             ChunkId gone = Blake3.hash(new byte[] {1});
-            assertThrows(
-                    ChunkMissingException.class,
-                    () -> store.collect((pieces, needed) -> store.fetch(gone), segment -> false, false));
+            assertThrows(ChunkMissingException.class, () -> store.collector()
+                    .collect((pieces, needed) -> store.fetch(gone), segment -> false, false));
             check(store, ids, ids);
-            store.collect(roots(ids), segment -> false, false);
+            store.collector().collect(roots(ids), segment -> false, false);
             check(store, ids, ids);
         }
     }
@@ -234,15 +238,15 @@ class CollectionTest {
                 }
             });
             for (int i = 0; i < 20; i++) {
-                store.collect(roots(kept), segment -> false, false);
+                store.collector().collect(roots(kept), segment -> false, false);
             }
             stop.set(true);
             reader.get(30, TimeUnit.SECONDS);
             writer.get(30, TimeUnit.SECONDS);
-            store.collect(roots(kept), segment -> false, false);
+            store.collector().collect(roots(kept), segment -> false, false);
             check(store, kept, kept);
             // Segments with little garbage are not compacted.
-            SweepReport left = store.collect(roots(kept), segment -> false, true);
+            SweepReport left = store.collector().collect(roots(kept), segment -> false, true);
             assertEquals(0, left.freedBytes(), left.toString());
             assertTrue(left.deadBytes() * 3 <= left.liveBytes(), left.toString());
         }
@@ -255,7 +259,7 @@ class CollectionTest {
         try (ChunkStore store = open()) {
             ids = fill(store, 0, 500);
             ChunkLocation first = store.locate(ids.get(0)).orElseThrow();
-            Marking marking = store.mark();
+            Marking marking = store.collector().mark();
             kept.addAll(everyThird(ids));
             kept.forEach(marking::keep);
             kept.addAll(fill(store, 490, 510));
@@ -278,7 +282,7 @@ class CollectionTest {
     void keepsAChunkThatIsLocatedDuringAMarking() throws IOException {
         try (ChunkStore store = open()) {
             List<ChunkId> ids = fill(store, 0, 2);
-            Marking marking = store.mark();
+            Marking marking = store.collector().mark();
             Optional<ChunkLocation> noted = store.locateToKeep(ids.get(0));
             marking.free();
             assertEquals(List.of(noted, Optional.empty()), List.of(store.locate(ids.get(0)), store.locate(ids.get(1))));
@@ -290,11 +294,11 @@ class CollectionTest {
         try (ChunkStore store = open()) {
             List<ChunkId> ids = fill(store, 0, 5);
             WriterLease writer = store.lease();
-            Marking first = store.mark();
+            Marking first = store.collector().mark();
             assertThrows(IOException.class, first::free);
             writer.close();
             assertTrue(first.isSettled());
-            Marking second = store.mark();
+            Marking second = store.collector().mark();
             assertThrows(IOException.class, first::free);
             assertEquals(ids.size(), store.stats().chunks());
             second.free();

@@ -55,7 +55,7 @@ class ScrubTest {
     }
 
     private static ScrubReport scrub(ChunkStore store) throws IOException {
-        return store.scrub(0, 0, segment -> {});
+        return store.scrubber(new Pace(0)).scrubFrom(0, segment -> {});
     }
 
     private static void flipBit(Path file, long at, int bit) throws IOException {
@@ -133,7 +133,7 @@ class ScrubTest {
             ChunkLocation at = store.locate(ids.get(3)).orElseThrow();
             flipBit(SegmentFile.path(dir, at.segment()), at.offset(), 3);
             assertEquals(1, scrub(store).damages().size());
-            store.collect((pieces, needed) -> needed.accept(ids.get(199)), segment -> false, false);
+            store.collector().collect((pieces, needed) -> needed.accept(ids.get(199)), segment -> false, false);
         }
         assertEquals(0, new Quarantine(dir).size());
         try (ChunkStore store = open(dir)) {
@@ -147,15 +147,13 @@ class ScrubTest {
             fill(store, 600);
             List<Integer> segments = SegmentReader.list(dir);
             assertTrue(segments.size() > 3);
-            assertThrows(
-                    IOException.class,
-                    () -> store.scrub(0, 0, segment -> {
-                        if (segment == 1) {
-                            throw new IOException("stopped");
-                        }
-                    }));
+            assertThrows(IOException.class, () -> store.scrubber(new Pace(0)).scrubFrom(0, segment -> {
+                if (segment == 1) {
+                    throw new IOException("stopped");
+                }
+            }));
             List<Integer> checked = new ArrayList<>();
-            store.scrub(2, 0, checked::add);
+            store.scrubber(new Pace(0)).scrubFrom(2, checked::add);
             assertEquals(segments.subList(2, segments.size()), checked);
         }
     }
@@ -168,11 +166,12 @@ class ScrubTest {
                 try {
                     for (int i = 0; i < 10; i++) {
                         int round = i;
-                        store.collect(
-                                (pieces, needed) ->
-                                        ids.subList(0, 400 - 30 * round).forEach(needed),
-                                s -> false,
-                                false);
+                        store.collector()
+                                .collect(
+                                        (pieces, needed) ->
+                                                ids.subList(0, 400 - 30 * round).forEach(needed),
+                                        s -> false,
+                                        false);
                     }
                 } catch (IOException e) {
                     throw new java.io.UncheckedIOException(e);

@@ -205,7 +205,7 @@ class SegmentIndexTest {
         ChunkId id;
         try (ChunkStore store = ChunkStore.open(dir, SEGMENT_BYTES, FileOpener.REAL)) {
             id = store.put(ByteBuffer.wrap(new byte[100]));
-            store.collect((pieces, needed) -> {}, segment -> false, false);
+            store.collector().collect((pieces, needed) -> {}, segment -> false, false);
         }
         for (int i = 0; i < 2; i++) {
             try (ChunkStore store = ChunkStore.open(dir, SEGMENT_BYTES, FileOpener.REAL)) {

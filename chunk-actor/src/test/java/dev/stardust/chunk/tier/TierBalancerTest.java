@@ -12,6 +12,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.crypto.DataKey;
+import dev.stardust.chunk.store.Pace;
 import dev.stardust.chunk.store.SegmentDirectory;
 import dev.stardust.chunk.store.SegmentReader;
 import dev.stardust.chunk.volume.ExtentMap;
@@ -163,7 +164,8 @@ class TierBalancerTest {
         host.start(100, 200);
         assertRefused("key is not available", () -> host.store.get(last));
         assertRefused("key is not available", () -> host.write(1));
-        assertRefused("key is not available", () -> host.store.scrub(0, 0, segment -> {}));
+        assertRefused(
+                "key is not available", () -> host.store.scrubber(new Pace(0)).scrubFrom(0, segment -> {}));
         assertRefused("another key", () -> host.store.encryptWith(DataKey.generate()));
         host.store.encryptWith(key);
         host.write(1);

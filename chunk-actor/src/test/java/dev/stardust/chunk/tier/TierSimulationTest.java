@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.crypto.DataKey;
 import dev.stardust.chunk.store.Marking;
+import dev.stardust.chunk.store.Pace;
 import dev.stardust.chunk.store.SegmentReader;
 import dev.stardust.chunk.store.TierLevel;
 import dev.stardust.chunk.volume.ExtentMap;
@@ -88,7 +89,9 @@ class TierSimulationTest {
             restart();
             host.passAfter(1);
             assertEquals(0, host.store.plainBytes());
-            assertEquals(List.of(), host.store.scrub(0, 0, segment -> {}).damages());
+            assertEquals(
+                    List.of(),
+                    host.store.scrubber(new Pace(0)).scrubFrom(0, segment -> {}).damages());
         }
 
         private void restart() throws IOException {
@@ -122,7 +125,7 @@ class TierSimulationTest {
                 }
                 default -> {
                     some.stream().filter(id -> !disk.contains(id)).forEach(host.written::remove);
-                    Marking marking = host.store.mark();
+                    Marking marking = host.store.collector().mark();
                     host.written.keySet().forEach(marking::keep);
                     host.passAfter(300);
                     marking.free();

@@ -132,7 +132,7 @@ class ConcurrentReadsTest {
         }
         byte[] model = new byte[READERS * STRIDE];
         Thread test = Thread.currentThread();
-        DeltaVolume.Opener opener = path -> new NativeFile(path, OpenFlags.O_RDWR.intValue()) {
+        DeltaFile.Opener opener = path -> new NativeFile(path, OpenFlags.O_RDWR.intValue()) {
             @Override
             public void read(long position, long address, long length) throws IOException {
                 super.read(position, address, length);

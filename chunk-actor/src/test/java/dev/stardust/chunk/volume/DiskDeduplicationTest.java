@@ -101,7 +101,7 @@ class DiskDeduplicationTest {
                 work.write(
                         DiskRebase.nextExtents(work.files()),
                         work.manifest(work.files().extents()));
-                work.disk.grow();
+                work.disk.resizer().grow();
             }
             default -> change(20_000);
         }

@@ -86,7 +86,7 @@ class DiskExtensionTest {
 
     private void extend(long sizeBytes) throws IOException {
         extension.stage(work.files(), sizeBytes);
-        work.disk.extend(sizeBytes);
+        work.disk.resizer().extend(sizeBytes);
         DiskRebase.finish(work.files().extents(), work.files().delta());
     }
 
@@ -165,7 +165,7 @@ class DiskExtensionTest {
 
         extension.stage(work.files(), 500 * MIB);
         extension.stage(work.files(), 700 * MIB); // A later request, which the worker never gets.
-        work.disk.extend(500 * MIB);
+        work.disk.resizer().extend(500 * MIB);
         write(499 * MIB, 8);
         reopen();
         assertEquals(500 * MIB, work.disk.sizeBytes());

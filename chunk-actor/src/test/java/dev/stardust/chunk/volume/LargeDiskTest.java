@@ -143,7 +143,7 @@ class LargeDiskTest {
         Manifest larger = image.sized(DeltaVolume.MAX_SIZE_BYTES);
         maps.writeNext(DiskRebase.nextExtents(files()), larger, ManifestStore.write(larger, store));
 
-        disk.grow();
+        disk.resizer().grow();
         DiskRebase.settle(files());
         Disks.write(disk, DeltaVolume.MAX_SIZE_BYTES - 4096, data);
         disk.close();

@@ -359,7 +359,7 @@ class MachineDiskTest {
                     DiskRebase.nextExtents(work.files()), larger, ManifestStore.write(larger, work.store), work.store);
 
             FutureTask<Void> growth = new FutureTask<>(() -> {
-                work.disk.grow();
+                work.disk.resizer().grow();
                 return null;
             });
             new Thread(growth).start();

@@ -59,7 +59,9 @@ public final class LargerDisks implements ResolvedSpec.Sizes {
             known.clear();
         }
         return known.computeIfAbsent(
-                new CacheKey(manifest, sizeBytes, chunkNode.get().store().epoch()), this::make);
+                new CacheKey(
+                        manifest, sizeBytes, chunkNode.get().store().collector().epoch()),
+                this::make);
     }
 
     @Override

@@ -1,9 +1,9 @@
 package dev.stardust.ops.store;
 
 import dev.stardust.chunk.ring.ChunkNode;
-import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.Pace;
 import dev.stardust.chunk.store.ScrubReport;
+import dev.stardust.chunk.store.Scrubber;
 import dev.stardust.cluster.metrics.Measurements;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.ops.resource.Upkeep;
@@ -76,7 +76,7 @@ final class StoreCheck {
     }
 
     /** Reads the segments from that number on. One that cannot be read does not keep the others from being checked. */
-    void scrub(int from, ChunkStore.ScrubListener listener) throws IOException {
+    void scrub(int from, Scrubber.Listener listener) throws IOException {
         long repairAtNs = System.nanoTime();
         int repaired = 0;
         for (int segment : chunkNode.store().segmentNumbers()) {
@@ -103,7 +103,7 @@ final class StoreCheck {
 
     private void scrub(int segment) throws IOException {
         try {
-            ScrubReport report = chunkNode.store().scrubSegment(segment, pace);
+            ScrubReport report = chunkNode.store().scrubber(pace).scrubSegment(segment);
             readBytes += report.diskBytes();
             report.damages().forEach(damage -> damaged.add(damage.fingerprint()));
         } catch (IOException e) {

@@ -104,7 +104,7 @@ public final class HostCollection implements AutoCloseable {
     private final class Run {
         private final String id;
         private final boolean automatic;
-        private final Marking marking = chunks.store().mark();
+        private final Marking marking = chunks.store().collector().mark();
         private final Roots local = new Roots();
 
         /**

@@ -89,8 +89,8 @@ public final class Deduplicator implements AutoCloseable {
         this.disks = disks;
         this.vms = vms;
         garbage = new GarbageBudget(
-                chunks.store()::epoch,
-                chunks.store()::collectedEpoch,
+                chunks.store().collector()::epoch,
+                chunks.store().collector()::collectedEpoch,
                 this::requestCollection,
                 chunks.store().mover().homePath().toFile().getTotalSpace() / GARBAGE_DIVISOR);
         if (HostSystem.IS_LINUX) {

@@ -2,6 +2,7 @@ package dev.stardust.vm.disk;
 
 import static dev.stardust.vm.process.ProcessKind.BOTH;
 
+import dev.stardust.chunk.volume.DiskResizer;
 import dev.stardust.chunk.volume.MachineDisk;
 import dev.stardust.vm.export.worker.ExportOps;
 import dev.stardust.vm.process.RunsIn;
@@ -23,10 +24,10 @@ public final class DiskOps {
     /** Undoes a freeze by removing the top layer; see {@link MachineDisk#thaw}. */
     public static final String THAW = "disk.thaw";
 
-    /** Grows a disk; see {@link MachineDisk#grow}. The layer is ignored. */
+    /** Grows a disk; see {@link DiskResizer#grow}. The layer is ignored. */
     public static final String GROW = "disk.grow";
 
-    /** Takes an {@link Extend}; see {@link MachineDisk#extend}. Internal: not part of the supported API. */
+    /** Takes an {@link Extend}; see {@link DiskResizer#extend}. Internal: not part of the supported API. */
     public static final String EXTEND = "disk.extend";
 
     /** Takes an {@link Extend}; see {@link MountedDisks#grow}. Internal: not part of the supported API. */

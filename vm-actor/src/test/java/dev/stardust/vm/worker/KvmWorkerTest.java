@@ -292,7 +292,7 @@ class KvmWorkerTest {
                 while (!over.get()) {
                     try {
                         litter.put();
-                        sum += store.collect(roots, map::holds, false).freedBytes();
+                        sum += store.collector().collect(roots, map::holds, false).freedBytes();
                     } catch (IOException e) {
                         throw new UncheckedIOException(e);
                     }
@@ -308,7 +308,7 @@ class KvmWorkerTest {
 
             // The held chunks could have been moved. A worker that still uses their old locations reports damage and
             // waits for a repair.
-            assertTrue(store.collect(roots, segment -> false, false).movedBytes() >= image.length);
+            assertTrue(store.collector().collect(roots, segment -> false, false).movedBytes() >= image.length);
             RemoteMachine late = await(workers.create(spec("e", kernel, "hb_ms=100", files("e", extents)), false));
             await(late.resume());
             eventually("its worker reports damage", () -> !DAMAGED.isEmpty());

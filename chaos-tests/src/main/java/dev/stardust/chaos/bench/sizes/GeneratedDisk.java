@@ -153,7 +153,7 @@ final class GeneratedDisk {
 
     private void grow() throws IOException {
         new DiskExtension(store, maps).stage(layers("disk"), 8 * dataBytes);
-        disk.extend(8 * dataBytes);
+        disk.resizer().extend(8 * dataBytes);
         DiskExtension.settle(layers("disk"), 8 * dataBytes);
         roots.manifest(SharedMaps.rootOf(layers("disk").extents()).hex(), "the larger manifest");
     }
@@ -245,7 +245,7 @@ final class GeneratedDisk {
     }
 
     private void collect() throws IOException {
-        Marking marking = store.mark();
+        Marking marking = store.collector().mark();
         roots.forEach(store, marking::keep);
         marking.free();
     }

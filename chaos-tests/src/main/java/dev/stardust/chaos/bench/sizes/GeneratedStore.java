@@ -87,7 +87,7 @@ final class GeneratedStore {
     }
 
     private void collect() throws IOException {
-        Marking marking = store.mark();
+        Marking marking = store.collector().mark();
         ManifestStore.forEach(root, store, marking::keep);
         marking.free();
         Manifest disk = ManifestStore.read(root, store);

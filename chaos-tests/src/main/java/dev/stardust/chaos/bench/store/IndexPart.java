@@ -52,7 +52,7 @@ final class IndexPart {
         try (ChunkStore store = ChunkStore.open(folder)) {
             opened = (System.nanoTime() - began) / NS;
             began = System.nanoTime();
-            swept = store.collect(
+            swept = store.collector().collect(
                     (pieces, needed) -> {
                         for (long i = 0; i < chunks; i += 2) {
                             needed.accept(id(i));

@@ -76,7 +76,7 @@ final class ScalePart {
             ExtentMap.write(files.extents(), ManifestStore.read(root, store), root, store);
             lap("open the store and map the image");
             ChunkId overlay = deduplicate(files, store);
-            Marking marking = store.mark();
+            Marking marking = store.collector().mark();
             ManifestStore.forEach(overlay, store, marking::keep);
             figures.put("index, MB", store.stats().indexBytes() / 1e6);
             figures.put("extent map, MB", Files.size(files.extents()) / 1e6);

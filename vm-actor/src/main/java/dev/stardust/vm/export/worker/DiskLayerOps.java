@@ -49,8 +49,9 @@ final class DiskLayerOps {
                         (args, vm, events) -> commit(WorkerCodec.fromTree(args, DiskOps.Commit.class), vm)),
                 op(DiskOps.ENCRYPT, (args, vm, events) -> CompletableFuture.supplyAsync(() -> encrypt(vm))),
                 op(DiskSharingOp.NAME, (args, vm, events) -> DiskSharingHandler.handle(args, vm)),
-                op(DiskOps.GROW, one((disk, none) -> disk.grow())),
+                op(DiskOps.GROW, one((disk, none) -> disk.resizer().grow())),
                 op(DiskOps.EXTEND, growth((request, vm) -> named(vm, request.serial())
+                        .resizer()
                         .extend(request.sizeBytes()))),
                 op(DiskOps.GROW_MOUNT, growth((request, vm) -> ((MountedDisks) vm.machine())
                         .grow(request.serial(), request.sizeBytes()))),
