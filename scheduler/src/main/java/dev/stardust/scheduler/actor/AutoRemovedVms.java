@@ -2,23 +2,48 @@ package dev.stardust.scheduler.actor;
 
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.VmState;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Picture;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
 import java.util.stream.Collectors;
 
-/** Finds the VMs that were started with {@code --rm} and have exited, so that the scheduler can remove them. */
+/**
+ * Removes the VMs that were started with {@code --rm} and had exited at two checks in a row. The client normally removes
+ * such a VM after reading its output, so this only covers clients that have disconnected. Thread-safe.
+ */
 final class AutoRemovedVms {
-    private AutoRemovedVms() {}
+    private final Catalog catalog;
+    private final HostDesk hosts;
+    private final Consumer<String> remove;
+
+    /** The VMs that had exited at the previous check. */
+    private Set<Ended> exited = Set.of();
+
+    AutoRemovedVms(Catalog catalog, HostDesk hosts, Consumer<String> remove) {
+        this.catalog = catalog;
+        this.hosts = hosts;
+        this.remove = remove;
+    }
 
     /** An exited VM. The exit time distinguishes it from a later VM of the same name. */
-    record Ended(String vm, long sinceMs) {}
+    private record Ended(String vm, long sinceMs) {}
+
+    void tick() {
+        ended(catalog.now()).thenAccept(this::checked);
+    }
+
+    private synchronized void checked(Set<Ended> ended) {
+        ended.stream().filter(exited::contains).map(Ended::vm).forEach(remove);
+        exited = ended;
+    }
 
     /** Returns the auto-removed VMs that have exited. Skips hosts that do not respond. */
-    static CompletionStage<Set<Ended>> ended(Picture picture, HostDesk hosts) {
+    private CompletionStage<Set<Ended>> ended(Picture picture) {
         Map<String, Set<String>> byHost = picture.vms().entrySet().stream()
                 .filter(vm -> Boolean.TRUE.equals(vm.getValue().passing()))
                 .map(Map.Entry::getKey)

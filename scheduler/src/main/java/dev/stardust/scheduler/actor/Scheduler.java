@@ -9,27 +9,14 @@ import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.cluster.registry.RegistryException;
-import dev.stardust.scheduler.deploy.IdleClones;
-import dev.stardust.scheduler.host.HostEventLogger;
 import dev.stardust.scheduler.host.SilentHosts;
-import dev.stardust.scheduler.job.ScheduledJobs;
-import dev.stardust.scheduler.move.DrainController;
 import dev.stardust.scheduler.move.MoveExecutor;
-import dev.stardust.scheduler.snapshot.DeploymentSchedules;
-import dev.stardust.scheduler.snapshot.ScheduledSnapshots;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.RestoreEntry;
-import dev.stardust.vm.catalog.RolloutEntry;
-import dev.stardust.vm.catalog.SecretReferences;
 import dev.stardust.vm.catalog.VmEntry;
 import java.time.Duration;
-import java.time.Instant;
-import java.util.ArrayDeque;
-import java.util.Deque;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
@@ -40,6 +27,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BiPredicate;
 import java.util.function.Function;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
@@ -47,20 +35,17 @@ import org.apache.pekko.actor.typed.javadsl.AbstractBehavior;
 import org.apache.pekko.actor.typed.javadsl.ActorContext;
 import org.apache.pekko.actor.typed.javadsl.Behaviors;
 import org.apache.pekko.actor.typed.javadsl.Receive;
+import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
 
 /**
  * The cluster scheduler, an actor at {@code /user/scheduler}. The instance on the leader plans requests such as deploys
- * and migrations one at a time, so that no two reserve the same memory. It then executes the plans in parallel.
+ * and migrations one at a time, so that no two reserve the same memory. It then executes the plans in parallel, and
+ * runs the {@link PeriodicDuties} between its messages.
  */
 public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     /** The actor's name. */
     public static final String NAME = "scheduler";
 
-    private static final Duration TIDY_EVERY = Duration.ofSeconds(5);
-    private static final Duration EXPIRE_EVERY = Duration.ofMinutes(10);
-    private static final Duration DRAIN_EVERY = Duration.ofSeconds(1);
-    private static final Duration RESUME_EVERY = Duration.ofSeconds(1);
-    private static final Duration WATCH_EVERY = Duration.ofMillis(250);
     private static final Duration HOLD_FOLLOWER = Duration.ofMillis(100);
 
     /** The number of requests whose results are kept. */
@@ -152,76 +137,49 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         }
     }
 
-    private record Housekeeping() implements Command {}
-
-    private record Ended(Set<AutoRemovedVms.Ended> vms) implements Command {}
-
     private record Planned(SchedulerRequest request, String id, WishPlan plan, Throwable failure) implements Command {}
 
     private record ProgressUpdate(String id, Progress progress) implements Command {}
 
     private record Finished(Planned planned, Throwable failure) implements Command {}
 
-    private record ExpireSecrets() implements Command {}
-
-    private record Drain() implements Command {}
-
-    private record ResumeRollouts() implements Command {}
-
-    private record Watch() implements Command {}
-
     private record Due(Follow follow) implements Command {}
 
     private final Catalog catalog;
     private final HostDesk hosts;
-    private final ScheduledSnapshots snapshots;
-    private final ScheduledJobs jobs;
-    private final IdleClones idleClones;
-    private final DeploymentSchedules deploymentSchedules = new DeploymentSchedules();
-    private final MoveExecutor moves;
-    private final DrainController drains;
-    private final Rebalancer rebalancer;
-    private final HostEventLogger hostEvents;
     private final SilentHosts silentHosts;
     private final EventLog events;
 
-    /** The last cluster state in which no VM needed a failover. */
-    private Picture watched;
-
     private final DeployParts deployParts = new DeployParts();
-    private final Deque<SchedulerRequest> queue = new ArrayDeque<>();
+    private final RequestQueue queue = new RequestQueue();
     private final Map<String, Progress> known = new LinkedHashMap<>();
-
-    /** The VMs locked by each running request. */
-    private final Map<String, Set<String>> busy = new HashMap<>();
 
     /** Progress polls that are held until their request finishes or a short timeout expires. */
     private final Set<Follow> followers = new HashSet<>();
 
-    private boolean deciding;
-
-    /** The auto-removed VMs that had exited at the previous check. */
-    private Set<AutoRemovedVms.Ended> exited = Set.of();
-
     private Scheduler(
             ActorContext<Command> context,
+            TimerScheduler<Command> timers,
             Catalog catalog,
             Hosts hosts,
             EventLog events,
             Function<VmEntry, CompletionStage<VmEntry>> resize) {
         super(context);
         this.events = events;
-        hostEvents = new HostEventLogger(events);
         silentHosts = new SilentHosts(catalog);
         this.catalog = catalog;
         this.hosts = new HostDesk(hosts);
-        snapshots = new ScheduledSnapshots(catalog, this.hosts, Instant::now);
-        jobs = new ScheduledJobs(catalog, this.hosts, events, Instant::now);
-        idleClones = new IdleClones(catalog, this.hosts);
         MoveRequests requests = new MoveRequests(context.getSelf(), context.getSystem(), events, resize);
-        moves = MoveExecutor.onLeader(catalog, this.hosts, events, requests::submit);
-        drains = new DrainController(catalog, this.hosts, moves);
-        rebalancer = new Rebalancer(catalog, this.hosts, moves);
+        MoveExecutor moves = MoveExecutor.onLeader(catalog, this.hosts, events, requests::submit);
+        new PeriodicDuties(
+                        catalog,
+                        this.hosts,
+                        events,
+                        queue,
+                        context.getSelf(),
+                        context.getSystem().ignoreRef())
+                .all(silentHosts, moves, deployParts)
+                .forEach(duty -> timers.startTimerWithFixedDelay(duty, duty.interval()));
     }
 
     /** Creates a scheduler. */
@@ -241,14 +199,8 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
      */
     public static Behavior<Command> create(
             Catalog catalog, Hosts hosts, EventLog events, Function<VmEntry, CompletionStage<VmEntry>> resize) {
-        return Behaviors.setup(context -> Behaviors.withTimers(timers -> {
-            timers.startTimerWithFixedDelay(new Housekeeping(), TIDY_EVERY);
-            timers.startTimerWithFixedDelay(new ExpireSecrets(), EXPIRE_EVERY);
-            timers.startTimerWithFixedDelay(new Drain(), DRAIN_EVERY);
-            timers.startTimerWithFixedDelay(new ResumeRollouts(), RESUME_EVERY);
-            timers.startTimerWithFixedDelay(new Watch(), WATCH_EVERY);
-            return new Scheduler(context, catalog, hosts, events, resize);
-        }));
+        return Behaviors.setup(context ->
+                Behaviors.withTimers(timers -> new Scheduler(context, timers, catalog, hosts, events, resize)));
     }
 
     @Override
@@ -261,12 +213,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                 .onMessage(Finished.class, this::onFinished)
                 .onMessage(Follow.class, this::onFollow)
                 .onMessage(Due.class, this::onDue)
-                .onMessage(Housekeeping.class, this::onHousekeeping)
-                .onMessage(ExpireSecrets.class, this::onExpireSecrets)
-                .onMessage(Drain.class, this::onDrain)
-                .onMessage(ResumeRollouts.class, this::onResumeRollouts)
-                .onMessage(Watch.class, this::onWatch)
-                .onMessage(Ended.class, this::onEnded)
+                .onMessage(PeriodicDuties.Duty.class, this::onDuty)
                 .onMessage(SchedulerV1.Deploy.class, this::onDeployV1)
                 .build();
     }
@@ -286,11 +233,15 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         return decideNext();
     }
 
+    private Behavior<Command> onDuty(PeriodicDuties.Duty duty) {
+        duty.tick().run();
+        return decideNext(); // The duty may have queued a request, or ended the wait for the hosts' reports.
+    }
+
     /** Plans one request at a time, so that each plan sees the reservations of the previous one. */
     private Behavior<Command> decideNext() {
-        if (!deciding && !queue.isEmpty() && !awaitsReports(queue.element())) {
-            deciding = true;
-            SchedulerRequest request = queue.remove();
+        if (!queue.isPlanning() && queue.peek() != null && !awaitsReports(queue.peek())) {
+            SchedulerRequest request = queue.startPlanning();
             String id = request.newId();
             getContext().pipeToSelf(decide(request, id), (plan, failure) -> new Planned(request, id, plan, failure));
         }
@@ -310,7 +261,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     }
 
     private CompletionStage<WishPlan> decide(SchedulerRequest request, String id) {
-        List<Set<String>> taken = List.copyOf(busy.values());
+        BiPredicate<Picture, String> locks = queue.locks();
         AtomicLong plannedIn = new AtomicLong();
         return catalog.change("planning a request", picture -> {
                     OptionalLong term = catalog.leaderTerm();
@@ -332,8 +283,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                                                 + " is busy: its size or devices are being changed. Wait for that to finish, and try again");
                             });
                     plan.vms().stream()
-                            .filter(vm ->
-                                    taken.stream().anyMatch(locked -> locked.contains(vm)) || isRollingOut(picture, vm))
+                            .filter(vm -> locks.test(picture, vm))
                             .findFirst()
                             .ifPresent(vm -> {
                                 throw new ClusterException(
@@ -347,136 +297,6 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                 .thenCompose(plan -> plan.commitMore(catalog, plannedIn.get()));
     }
 
-    /** A stored rollout or restore locks its VMs even before this leader has resumed it. */
-    private static boolean isRollingOut(Picture picture, String vm) {
-        return picture.find(Kind.VMS, vm)
-                        .flatMap(entry -> picture.find(Kind.ROLLOUTS, entry.deployment()))
-                        .filter(RolloutEntry::active)
-                        .isPresent()
-                || RestoreEntry.of(picture, vm).isPresent();
-    }
-
-    private Behavior<Command> onResumeRollouts(ResumeRollouts m) {
-        // A request that is being planned may have stored its rollout already, without being listed as busy yet.
-        if (deciding || catalog.leaderTerm().isEmpty() || catalog.now().isGathering()) {
-            return this;
-        }
-        try {
-            catalog.now().all(Kind.ROLLOUTS).forEach((deployment, rollout) -> {
-                if (rollout.active() && !busy.containsKey(rollout.id())) {
-                    queue.add(new Resume(
-                            deployment,
-                            rollout.id(),
-                            events,
-                            getContext().getSystem().ignoreRef()));
-                }
-            });
-            Picture picture = catalog.now();
-            picture.all(Kind.RESTORES).forEach((deployment, restore) -> {
-                if (!restore.hasFailed() && !busy.containsKey(restore.id())) {
-                    queue.add(new ResumeRestore(
-                            deployment, restore.id(), getContext().getSystem().ignoreRef()));
-                }
-            });
-            if (LargeRollout.withLeftovers(picture).isPresent()) {
-                queue.add(new DeleteSteps(getContext().getSystem().ignoreRef()));
-            }
-            picture.all(Kind.RESIZES).forEach((vm, resize) -> {
-                boolean reachable = picture.find(Kind.PLACEMENTS, vm)
-                        .filter(place -> picture.living().contains(place.host()))
-                        .isPresent();
-                if (reachable && !busy.containsKey(resize.id())) {
-                    queue.add(new ResumeResize(
-                            resize, events, getContext().getSystem().ignoreRef()));
-                }
-            });
-        } catch (ClusterException e) {
-            getContext().getLog().debug("cannot check for deploys to resume", e);
-        }
-        return decideNext();
-    }
-
-    /** A failure needs no handling, because the next round finds the same versions. */
-    private Behavior<Command> onExpireSecrets(ExpireSecrets m) {
-        if (catalog.leaderTerm().isPresent()
-                && !catalog.now().all(Kind.SECRET_VERSIONS).isEmpty()) {
-            var unused = catalog.change(
-                    "deleting old secrets",
-                    picture -> SecretReferences.deleteExpired(picture, System.currentTimeMillis()));
-        }
-        return this;
-    }
-
-    private Behavior<Command> onDrain(Drain m) {
-        if (catalog.leaderTerm().isPresent()) {
-            drains.tick();
-            try {
-                moves.resumeAbandoned();
-                rebalancer.tick();
-                idleClones.tick(vm -> busy.values().stream().anyMatch(locked -> locked.contains(vm))
-                        || isRollingOut(catalog.now(), vm));
-            } catch (IllegalArgumentException e) {
-                getContext().getLog().debug("cannot read the pending moves", e);
-            }
-        }
-        return this;
-    }
-
-    /** Checks for dead hosts. A failover goes to the front of the queue. */
-    @SuppressWarnings("ReferenceEquality") // Each change creates a new Picture.
-    private Behavior<Command> onWatch(Watch m) {
-        Picture picture = catalog.now();
-        OptionalLong term = catalog.leaderTerm();
-        try {
-            hostEvents.tick(picture, term.isPresent());
-            silentHosts.tick(System.nanoTime());
-            if (term.isEmpty() || picture == watched || queue.peek() instanceof Failover) {
-                return decideNext(); // A request may have waited for the hosts' reports.
-            }
-            if (Failover.isDue(picture)) {
-                queue.addFirst(new Failover(
-                        term.getAsLong(), events, getContext().getSystem().ignoreRef()));
-                return decideNext();
-            }
-        } catch (ClusterException e) {
-            getContext().getLog().debug("cannot check for VMs that need a failover", e);
-        }
-        watched = picture;
-        return decideNext();
-    }
-
-    private Behavior<Command> onHousekeeping(Housekeeping m) {
-        deployParts.dropAbandoned();
-        if (catalog.leaderTerm().isPresent()) {
-            snapshots.tick();
-            jobs.tick();
-            deploymentSchedules
-                    .due(catalog.now(), Instant.now())
-                    .forEach(request -> onRequest(new SnapshotDeployment(
-                            request, getContext().getSystem().ignoreRef())));
-        }
-        if (decides()) {
-            getContext()
-                    .pipeToSelf(
-                            AutoRemovedVms.ended(catalog.now(), hosts),
-                            (vms, failure) -> new Ended(failure == null ? vms : Set.of()));
-        }
-        return this;
-    }
-
-    /**
-     * Removes VMs that had exited at two checks in a row. The client normally removes such a VM after reading its
-     * output, so this only covers clients that have disconnected.
-     */
-    private Behavior<Command> onEnded(Ended ended) {
-        ended.vms().stream()
-                .filter(exited::contains)
-                .forEach(vm -> onRequest(
-                        new Remove(vm.vm(), false, getContext().getSystem().ignoreRef())));
-        exited = ended.vms();
-        return this;
-    }
-
     private Behavior<Command> onDeployV1(SchedulerV1.Deploy deploy) {
         ActorRef<Command> self = getContext().getSelf();
         getContext().spawnAnonymous(V1DeployAdapter.create(deploy, catalog.now(), self));
@@ -484,7 +304,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     }
 
     private Behavior<Command> onPlanned(Planned m) {
-        deciding = false;
+        queue.planned();
         if (m.failure() != null) {
             m.request().replyTo().tell(decides() ? Decided.refused(m.failure()) : Decided.ELSEWHERE);
             return decideNext();
@@ -497,7 +317,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                     catalog.now().idOf(move.attempt().vm()),
                     "migrating to " + catalog.now().hostName(move.attempt().target()) + ", " + move.why());
         }
-        busy.put(m.id(), m.plan().vms());
+        queue.started(m.id(), m.plan().vms());
         note(m.id(), Progress.soFar(0, m.plan().changes().size()));
         CompletionStage<Void> work = CompletableFuture.completedFuture(m.plan().work())
                 .thenCompose(
@@ -528,7 +348,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
 
     private Behavior<Command> onFinished(Finished over) {
         Planned planned = over.planned();
-        busy.remove(planned.id());
+        queue.finished(planned.id());
         if (planned.request().isLong()) {
             if (RolloutExecutor.isHandedOver(over.failure())) {
                 known.remove(planned.id()); // Its clients then ask the next leader.

@@ -292,7 +292,9 @@ class KvmWorkerTest {
                 while (!over.get()) {
                     try {
                         litter.put();
-                        sum += store.collector().collect(roots, map::holds, false).freedBytes();
+                        sum += store.collector()
+                                .collect(roots, map::holds, false)
+                                .freedBytes();
                     } catch (IOException e) {
                         throw new UncheckedIOException(e);
                     }

@@ -52,14 +52,15 @@ final class IndexPart {
         try (ChunkStore store = ChunkStore.open(folder)) {
             opened = (System.nanoTime() - began) / NS;
             began = System.nanoTime();
-            swept = store.collector().collect(
-                    (pieces, needed) -> {
-                        for (long i = 0; i < chunks; i += 2) {
-                            needed.accept(id(i));
-                        }
-                    },
-                    segment -> false,
-                    false);
+            swept = store.collector()
+                    .collect(
+                            (pieces, needed) -> {
+                                for (long i = 0; i < chunks; i += 2) {
+                                    needed.accept(id(i));
+                                }
+                            },
+                            segment -> false,
+                            false);
             collected = (System.nanoTime() - began) / NS;
         }
         report.add(String.format(

@@ -1,0 +1,62 @@
+package dev.stardust.scheduler.actor;
+
+import dev.stardust.cluster.event.EventLog;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.scheduler.host.HostEventLogger;
+import dev.stardust.scheduler.host.SilentHosts;
+import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.catalog.Picture;
+import java.util.OptionalLong;
+import org.apache.pekko.actor.typed.ActorRef;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Follows the state of the hosts, and puts a failover at the front of the queue when one has died. Not thread-safe. */
+final class HostMonitor {
+    private static final Logger LOG = LoggerFactory.getLogger(HostMonitor.class);
+
+    private final Catalog catalog;
+    private final RequestQueue queue;
+    private final SilentHosts silentHosts;
+    private final EventLog events;
+    private final HostEventLogger hostEvents;
+    private final ActorRef<Scheduler.Decided> nobody;
+
+    /** The last cluster state in which no VM needed a failover. */
+    private Picture checked;
+
+    HostMonitor(
+            Catalog catalog,
+            RequestQueue queue,
+            SilentHosts silentHosts,
+            EventLog events,
+            ActorRef<Scheduler.Decided> nobody) {
+        this.catalog = catalog;
+        this.queue = queue;
+        this.silentHosts = silentHosts;
+        this.events = events;
+        this.hostEvents = new HostEventLogger(events);
+        this.nobody = nobody;
+    }
+
+    /** Runs on every node, so that a new leader knows the earlier state of the hosts. */
+    @SuppressWarnings("ReferenceEquality") // Each change creates a new Picture.
+    void tick() {
+        Picture picture = catalog.now();
+        OptionalLong term = catalog.leaderTerm();
+        try {
+            hostEvents.tick(picture, term.isPresent());
+            silentHosts.tick(System.nanoTime());
+            if (term.isEmpty() || picture == checked || queue.peek() instanceof Failover) {
+                return;
+            }
+            if (Failover.isDue(picture)) {
+                queue.addFirst(new Failover(term.getAsLong(), events, nobody));
+                return;
+            }
+        } catch (ClusterException e) {
+            LOG.debug("cannot check for VMs that need a failover", e);
+        }
+        checked = picture;
+    }
+}
