@@ -85,7 +85,7 @@ public record DeploymentService(
     }
 
     /** A request with its images fixed, and its VMs. They are resolved as if the migrations had happened. */
-    private record Prepared(Resolved wanted, DeployOptions options, List<VolumeColocation.Move> moves) {}
+    private record Prepared(Resolved wanted, PreparedDeploy deploy, List<VolumeColocation.Move> moves) {}
 
     private CompletionStage<Prepared> prepare(DeployRequest request, Caller caller) {
         DeploymentSpec spec = request.spec();
@@ -105,7 +105,11 @@ public record DeploymentService(
                                         spec, resolved.in(colocation.afterwards()), revision, request.groups())
                                 .thenApply(wanted -> new Prepared(
                                         wanted,
-                                        SpecResolver.options(spec, wanted, revision, request.plan(), request.groups()),
+                                        new PreparedDeploy(
+                                                spec.name(),
+                                                wanted.vms(),
+                                                SpecResolver.options(
+                                                        spec, wanted, revision, request.plan(), request.groups())),
                                         colocation.moves()));
                     });
         });
@@ -118,7 +122,7 @@ public record DeploymentService(
         }
         String name = request.spec().name();
         Picture picture = prepared.wanted().picture();
-        DeploymentPlan.of(picture, name, prepared.wanted().vms(), prepared.options());
+        prepared.deploy().dryRun(picture);
         CompletionStage<?> done = CompletableFuture.completedStage(null);
         for (VolumeColocation.Move move : prepared.moves()) {
             String what =
@@ -144,7 +148,7 @@ public record DeploymentService(
         Revision revision = request.revision();
         return prepare(request, caller).thenCompose(prepared -> {
             Resolved wanted = prepared.wanted();
-            DeploymentPlan plan = DeploymentPlan.of(wanted.picture(), spec.name(), wanted.vms(), prepared.options());
+            DeploymentPlan plan = prepared.deploy().dryRun(wanted.picture());
             Plan told = SpecResolver.describe(wanted, spec.name(), plan.changes());
             if (!keeps) {
                 return CompletableFuture.completedStage(told);
@@ -268,7 +272,8 @@ public record DeploymentService(
         events.add("deployment", spec.name(), revision.note() + " started", by);
         return prepare(request, caller)
                 .thenCompose(prepared -> colocate(request, prepared, caller))
-                .thenCompose(prepared -> starter.submit(spec.name(), prepared.wanted(), prepared.options(), progress))
+                .thenCompose(prepared -> starter.submit(
+                        spec.name(), prepared.wanted(), prepared.deploy().options(), progress))
                 .whenComplete((done, failure) -> events.add(
                         "deployment",
                         spec.name(),

@@ -8,7 +8,6 @@ import dev.stardust.ops.resource.Deployments.Change;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.rights.SpecRights;
 import dev.stardust.scheduler.actor.DeployOptions;
-import dev.stardust.scheduler.actor.DeploymentPlan;
 import dev.stardust.scheduler.actor.LiveChanges;
 import dev.stardust.scheduler.actor.VmChange;
 import dev.stardust.scheduler.deploy.DiskResize;
@@ -56,13 +55,9 @@ public record SpecResolver(
 
     CompletionStage<Resolved> withLiveChanges(
             DeploymentSpec spec, Resolved wanted, Revision revision, Set<String> scaled) {
-        requireLeaderKeepsDisks(spec, wanted, options(spec, wanted, revision, null, scaled));
-        return LiveChanges.ask(
-                        hostDesk.get(),
-                        wanted.picture(),
-                        spec.name(),
-                        wanted.vms(),
-                        options(spec, wanted, revision, null, scaled))
+        DeployOptions options = options(spec, wanted, revision, null, scaled);
+        requireLeaderKeepsDisks(spec, wanted, options);
+        return LiveChanges.ask(hostDesk.get(), wanted.picture(), spec.name(), wanted.vms(), options)
                 .thenApply(verdicts ->
                         new Resolved(wanted.picture(), wanted.vms(), wanted.resizes(), verdicts, wanted.purpose()));
     }
@@ -71,8 +66,8 @@ public record SpecResolver(
     private static void requireLeaderKeepsDisks(DeploymentSpec spec, Resolved wanted, DeployOptions options) {
         Picture picture = wanted.picture();
         if (!picture.allHaveLevel(HostEntry.SAFE_DEFAULTS_LEVEL)
-                && DeploymentPlan.of(picture, spec.name(), wanted.vms(), options).changes().stream()
-                        .anyMatch(change -> change.savesDisk() != null)) {
+                && new PreparedDeploy(spec.name(), wanted.vms(), options)
+                        .dryRun(picture).changes().stream().anyMatch(change -> change.savesDisk() != null)) {
             picture.requireLevel(HostEntry.SAFE_DEFAULTS_LEVEL);
         }
     }

@@ -16,7 +16,6 @@ import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.rights.SpecRights;
 import dev.stardust.ops.vm.VmService;
 import dev.stardust.scheduler.actor.DeployOptions;
-import dev.stardust.scheduler.actor.DeploymentPlan;
 import dev.stardust.scheduler.actor.Leader;
 import dev.stardust.scheduler.actor.Promote;
 import dev.stardust.scheduler.deploy.Replacement;
@@ -186,7 +185,8 @@ public record VmStarter(
         }
         List<VmEntry> standalone = deployment.isEmpty() && !options.back() ? wanted.vms() : List.of();
         return RestoredVms.removeReplaced(hostDesk.get(), leader.get(), snapshots.get(), wanted.picture(), standalone)
-                .thenCompose(removed -> decide(deployment, wanted, options, REPLACING.start()))
+                .thenCompose(
+                        removed -> decide(new PreparedDeploy(deployment, wanted.vms(), options), REPLACING.start()))
                 .thenCompose(decision -> follow(
                         SpecResolver.describe(
                                 wanted, deployment, decision.decided().changes()),
@@ -195,9 +195,10 @@ public record VmStarter(
     }
 
     /** A changed file takes the place of a deploy in progress, once the leader has found it valid. */
-    private CompletionStage<Leader.Decision> decide(
-            String deployment, Resolved wanted, DeployOptions options, Retry retry) {
-        return leader.get().deploy(deployment, wanted.vms(), options).exceptionallyCompose(failure -> {
+    private CompletionStage<Leader.Decision> decide(PreparedDeploy deploy, Retry retry) {
+        String deployment = deploy.deployment();
+        DeployOptions options = deploy.options();
+        return deploy.submitTo(leader.get()).exceptionallyCompose(failure -> {
             boolean replaces = Causes.of(failure) instanceof ClusterException e
                     && e.code() == ErrorCode.CONFLICT
                     && options.replacesStuck()
@@ -206,14 +207,13 @@ public record VmStarter(
                 return CompletableFuture.failedStage(failure);
             }
             // Fails if the conflict is in the file itself, which must not halt the deploy.
-            DeploymentPlan.of(catalog.get().now(), deployment, wanted.vms(), options);
+            deploy.dryRun(catalog.get().now());
             return catalog.get()
                     .change(
                             "halting the deploy of " + deployment,
                             picture -> Replacement.halting(picture, deployment, options.revision()))
-                    .thenCompose(halted -> retry.later(
-                            () -> decide(deployment, wanted, options, retry),
-                            () -> CompletableFuture.failedStage(failure)));
+                    .thenCompose(halted ->
+                            retry.later(() -> decide(deploy, retry), () -> CompletableFuture.failedStage(failure)));
         });
     }
 

@@ -3,6 +3,7 @@ package dev.stardust.ops.snapshot;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.api.Job;
+import dev.stardust.ops.deployment.PreparedDeploy;
 import dev.stardust.ops.deployment.VmStarter;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Snapshots;
@@ -10,7 +11,6 @@ import dev.stardust.ops.resource.Snapshots.Restore;
 import dev.stardust.ops.resource.Snapshots.Restored;
 import dev.stardust.ops.vm.VmService;
 import dev.stardust.scheduler.actor.DeployOptions;
-import dev.stardust.scheduler.actor.DeploymentPlan;
 import dev.stardust.scheduler.snapshot.SnapshotDesk;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
@@ -162,8 +162,8 @@ public record VmRestorer(
                                 + " instead, for example with 'stardust run --from SNAPSHOT'");
             }
             if (change != null) {
-                DeploymentPlan.of(
-                        picture, "", List.of(change.apply(picture.vms().get(vm))), DeployOptions.back(vm));
+                new PreparedDeploy("", List.of(change.apply(picture.vms().get(vm))), DeployOptions.back(vm))
+                        .dryRun(picture);
             }
             // SnapshotEntry recognizes automatic snapshots by the start of this message.
             SnapshotDesk.Label label =

@@ -9,14 +9,7 @@ import dev.stardust.cluster.registry.Op;
 import dev.stardust.scheduler.deploy.ApplicationPlan;
 import dev.stardust.scheduler.deploy.Successors;
 import dev.stardust.scheduler.deploy.VolumePlan;
-import dev.stardust.scheduler.placement.CpuNeed;
-import dev.stardust.scheduler.placement.Decision;
-import dev.stardust.scheduler.placement.Demand;
-import dev.stardust.scheduler.placement.HostView;
-import dev.stardust.scheduler.placement.ImageHosts;
 import dev.stardust.scheduler.placement.LossPlan;
-import dev.stardust.scheduler.placement.Overcommit;
-import dev.stardust.scheduler.placement.Placer;
 import dev.stardust.vm.catalog.ContainerRules;
 import dev.stardust.vm.catalog.DeploymentEntry;
 import dev.stardust.vm.catalog.DeploymentStatus;
@@ -34,38 +27,31 @@ import dev.stardust.vm.catalog.SaveRestrictions;
 import dev.stardust.vm.catalog.ScheduleEntry;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VmRevision;
-import dev.stardust.vm.spec.Rules;
 import dev.stardust.vm.spec.Startup;
 import dev.stardust.vm.spec.Update;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Comparator;
 import java.util.List;
-import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
-import java.util.StringJoiner;
-import java.util.TreeMap;
-import java.util.TreeSet;
-import java.util.UUID;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
  * The plan of a deploy: which VMs are created, restarted or stopped, and on which hosts. The same cluster state gives
  * the same plan, apart from the ids of new VMs.
+ *
+ * <p>The leader computes the plan that is executed, in {@link Deploy#plan}, because only there does it see the
+ * reservations of all earlier requests. A plan that is computed anywhere else is a dry run.
  */
 public final class DeploymentPlan {
     /** The epoch of a VM's first placement. */
     static final long FIRST_EPOCH = 1;
 
     private static final int ID_DIGITS = 12;
-
-    /** A refusal has a reason for each VM and host, and must fit in a message. */
-    private static final int MAX_REFUSAL_LENGTH = 20_000;
 
     /** A value of the cluster state has at most 64 KiB. The rest is for the note of a rollback. */
     private static final int MAX_REVISION_BYTES = 62 << 10;
@@ -123,7 +109,7 @@ public final class DeploymentPlan {
     private final String deployment;
     private final DeployOptions options;
     private final VolumePlan volumes;
-    private final VmSteps vms;
+    private final DeploymentDiff diff;
     private final List<Step> steps = new ArrayList<>();
 
     /** The deployment's last revision before this plan, or 0. */
@@ -134,12 +120,12 @@ public final class DeploymentPlan {
 
     private Change<Void> networkClaims;
 
-    private DeploymentPlan(Picture picture, String deployment, List<VmEntry> wanted, DeployOptions options) {
+    private DeploymentPlan(Picture picture, String deployment, DeploymentDiff diff, DeployOptions options) {
         this.picture = picture;
         this.deployment = deployment;
         this.options = options;
-        this.volumes = new VolumePlan(picture, wanted, options.back());
-        this.vms = new VmSteps(picture, deployment, options);
+        this.diff = diff;
+        this.volumes = diff.volumes();
         NavigableMap<Integer, Revision> history = Revision.all(picture, deployment);
         this.previous = history.isEmpty() ? 0 : history.lastKey();
     }
@@ -152,32 +138,12 @@ public final class DeploymentPlan {
      *     REFUSED if no host can take a VM; USAGE if the options name a VM that is not in the file
      */
     public static DeploymentPlan of(Picture picture, String deployment, List<VmEntry> wanted, DeployOptions options) {
-        DeploymentPlan plan = new DeploymentPlan(picture, deployment, wanted, options);
-        plan.requireKnown(options.freshDisks());
-        if (!options.back()) {
-            ApplicationPlan.requirePossible(picture, deployment, wanted);
-        }
-        if (options.revision() != null
-                && picture.find(Kind.CLONES, deployment).isPresent()
-                        != (options.revision().overridesOrNone().cloned() != null)) {
-            throw new ClusterException(
-                    ErrorCode.CONFLICT,
-                    "deployment " + deployment
-                            + " was cloned or removed after this request was made: deploy its file again");
-        }
-        if (!options.scaled().isEmpty()) {
-            ApplicationPlan.requireNotHalted(picture, deployment);
-        }
-        if (options.partial()) {
-            ApplicationPlan.requireCurrent(picture, deployment, options.revision());
-        }
-        List<Step> unplaced = new ArrayList<>(plan.stepsOf(plan.volumes.vms()));
-        unplaced.addAll(plan.stepsOf(ApplicationPlan.surge(options.update(), plan.volumes.vms(), i -> unplaced.get(i)
-                .change()
-                .restarts())));
+        DeploymentDiff diff = DeploymentDiff.of(picture, deployment, wanted, options);
+        DeploymentPlan plan = new DeploymentPlan(picture, deployment, diff, options);
+        List<Step> unplaced = diff.steps();
         ContainerRules.requireAdmissible(
                 picture, unplaced.stream().map(step -> step.entry().spec()).toList());
-        plan.place(unplaced);
+        plan.steps.addAll(new DeploymentPlacer(picture, plan.volumes).place(unplaced));
         plan.addGone();
         plan.revision = plan.addsRevision() ? plan.previous + 1 : plan.previous;
         plan.steps.replaceAll(step -> new Step(step.change(), plan.numbered(step), step.before(), step.place()));
@@ -211,10 +177,6 @@ public final class DeploymentPlan {
                             + " is out of date: the cluster or the file has changed. Create a new plan with --dry-run");
         }
         return plan;
-    }
-
-    private List<Step> stepsOf(List<VmEntry> wanted) {
-        return wanted.stream().map(this::identified).map(vms::of).toList();
     }
 
     /** Returns the VMs' entries and placements once the deploy has finished. */
@@ -275,103 +237,6 @@ public final class DeploymentPlan {
         String asked = file == null ? "" : Json.write(Arrays.asList(file.packed(), file.prune(), file.freshDisks()));
         String overrides = file == null ? "" : file.overridesOrNone().options();
         return Sha256.of(deployment + told + asked + overrides).substring(0, ID_DIGITS);
-    }
-
-    private void requireKnown(Set<String> freshDisks) {
-        Set<String> unknown = new TreeSet<>(freshDisks);
-        unknown.remove(DeployOptions.ALL_VMS);
-        volumes.vms().forEach(vm -> unknown.remove(vm.spec().name()));
-        if (!unknown.isEmpty()) {
-            throw new ClusterException(
-                    ErrorCode.USAGE,
-                    "--fresh-disk names VMs that are not in the deployment file: " + String.join(", ", unknown));
-        }
-    }
-
-    /** An existing VM keeps its id. A new VM gets none while older nodes run, because they would drop it. */
-    private VmEntry identified(VmEntry wanted) {
-        VmEntry before = picture.vms().get(wanted.spec().name());
-        String id = null;
-        if (before != null) {
-            id = before.spec().id();
-        } else if (options.back() && wanted.spec().id() != null) {
-            id = wanted.spec().id(); // A VM from a backup still owns its snapshots and its persistent memory.
-        } else if (picture.allHaveLevel(HostEntry.VM_TRACKING_LEVEL)) {
-            id = UUID.randomUUID().toString().replace("-", "");
-        }
-        return wanted.with(wanted.spec().withId(id));
-    }
-
-    /**
-     * Places the VMs. Restarted VMs stay on their hosts and reserve extra memory first; new VMs get the remaining
-     * capacity.
-     */
-    private void place(List<Step> unplaced) {
-        List<Demand> demands = new ArrayList<>();
-        ImageHosts holders = new ImageHosts(picture);
-        for (VmChange.Kind kind : List.of(VmChange.Kind.RESTART, VmChange.Kind.NEW)) {
-            unplaced.stream()
-                    .filter(step -> step.change().kind() == kind)
-                    .sorted(Comparator.comparing(step -> VolumePlan.followsOthers(step.entry())))
-                    .forEach(step -> demands.add(demand(step, holders)));
-        }
-        Map<String, String> hosts = hostsOf(demands);
-        for (Step step : unplaced) {
-            steps.add(step.before() == null ? placed(step, hosts.get(step.vm())) : step);
-        }
-    }
-
-    /** Returns the host of each VM. Fails with the reasons for the first VMs that have none. */
-    private Map<String, String> hostsOf(List<Demand> demands) {
-        Placer placer = new Placer(HostView.of(picture));
-        Map<String, String> hosts = new TreeMap<>();
-        StringJoiner refusals = new StringJoiner("\n");
-        for (Demand demand : demands) {
-            Decision decision = placer.place(demand);
-            if (decision instanceof Decision.Placed placed) {
-                hosts.put(demand.vm(), placed.hostId());
-            } else if (refusals.add(((Decision.Refused) decision).message()).length() > MAX_REFUSAL_LENGTH) {
-                throw new ClusterException(
-                        ErrorCode.REFUSED,
-                        refusals.toString().substring(0, MAX_REFUSAL_LENGTH) + "...\nfurther reasons are not shown");
-            }
-        }
-        if (refusals.length() > 0) {
-            throw new ClusterException(
-                    ErrorCode.REFUSED, refusals + ApplicationPlan.memoryHint(volumes.vms(), refusals.toString()));
-        }
-        return hosts;
-    }
-
-    private static Step placed(Step step, String host) {
-        return new Step(
-                VmChange.of(step.vm(), host, VmChange.Kind.NEW), step.entry(), null, new Placement(host, FIRST_EPOCH));
-    }
-
-    private Demand demand(Step step, ImageHosts holders) {
-        VmEntry vm = step.entry();
-        if (step.before() == null) {
-            Demand anywhere = Demand.of(picture, vm, vm.spec().needs()).starting(picture, vm.spec());
-            return volumes.bound(vm, anywhere).liking(holders.of(vm));
-        }
-        // A running guest may refuse to release memory or CPUs, so no other VM can count on them yet.
-        int least = step.change().live() ? 0 : Integer.MIN_VALUE;
-        return new Demand(
-                step.vm(),
-                host -> Math.max(
-                        least,
-                        Overcommit.appliesTo(picture, host)
-                                ? Overcommit.growthMib(picture, step.before(), vm, host)
-                                : picture.costMib(vm, host) - picture.reservedMib(step.before(), host)),
-                picture.hostName(step.place().host()),
-                vm.spec().needs(),
-                vm.group().equals(step.before().group()) ? "" : vm.group(),
-                VolumePlan.namesOf(vm),
-                Rules.NONE,
-                Map.of(),
-                Set.of(),
-                host -> picture.unfit(vm, host),
-                new CpuNeed(Math.max(least, vm.mostCpus() - picture.reservedCpus(step.before())), 0));
     }
 
     private void addGone() {
@@ -446,7 +311,7 @@ public final class DeploymentPlan {
                     .saving(change.savesDisk() != null);
             return entry.running(change.live() ? next.holding(before.heldMib()) : next);
         }
-        if (before != null && vms.isKeptByScale(before)) {
+        if (before != null && diff.isKeptByScale(before)) {
             return before.boots(previous) == previous ? before.numbered(revision) : before;
         }
         boolean wanted = change.kind() == VmChange.Kind.NEW || change.kind() == VmChange.Kind.SAME;

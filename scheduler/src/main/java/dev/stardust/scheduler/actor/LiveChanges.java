@@ -55,7 +55,7 @@ public record LiveChanges(Map<String, Map<String, String>> needsRestart) {
         Map<String, Map<String, String>> verdicts = new ConcurrentHashMap<>();
         AsyncPermits permits = new AsyncPermits(MAX_OPEN_DRY_RUNS);
         // Asynchronous, because a long run of requests that fail at once would overflow the stack.
-        return CompletableFuture.allOf(DeploymentPlan.of(picture, deployment, wanted, options).steps().stream()
+        return CompletableFuture.allOf(DeploymentDiff.of(picture, deployment, wanted, options).steps().stream()
                         .filter(step -> isCandidate(step)
                                 && picture.living().contains(step.place().host()))
                         .map(step -> permits.run(() -> Hosts.later(Duration.ZERO, () -> verdict(hosts, step)))
