@@ -452,7 +452,7 @@ class ArchitectureTest {
                 "validation: the images, devices and volumes that a container may have",
                 "HostEntry.java",
                 "validation: whether a host can run containers; display: its warning about limits",
-                "PackedVm.java",
+                "PackedVmValidator.java",
                 "validation: only the bundle of a container may lack a kernel",
                 "BundleReader.java",
                 "validation: the bundle of a container needs a trusted signature",

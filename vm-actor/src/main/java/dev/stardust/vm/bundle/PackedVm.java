@@ -1,49 +1,36 @@
 package dev.stardust.vm.bundle;
 
+import static dev.stardust.vm.bundle.PackedVmValidator.require;
+
 import com.fasterxml.jackson.annotation.JsonInclude;
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.chunk.ChunkId;
-import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.store.ChunkSource;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.security.KeyWrapper;
-import dev.stardust.hypervisor.machine.MachineLayout;
-import dev.stardust.hypervisor.memory.MemoryLayout;
 import dev.stardust.vm.catalog.ContainerRules;
-import dev.stardust.vm.catalog.ImageLinux;
 import dev.stardust.vm.catalog.Json;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.SaveRestrictions;
-import dev.stardust.vm.catalog.StoredFile;
 import dev.stardust.vm.catalog.StoredState;
 import dev.stardust.vm.catalog.VmPolicy;
 import dev.stardust.vm.driver.Capability;
-import dev.stardust.vm.network.ClusterInterface;
 import dev.stardust.vm.network.PortForward;
 import dev.stardust.vm.network.PublishedPort;
-import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.FolderMount;
-import dev.stardust.vm.spec.Hardware;
-import dev.stardust.vm.spec.HealthCheck;
 import dev.stardust.vm.spec.Hypervisor;
-import dev.stardust.vm.spec.Shape;
 import dev.stardust.vm.spec.StoredBootFile;
 import dev.stardust.vm.spec.StoredSave;
 import dev.stardust.vm.spec.VmLimits;
-import dev.stardust.vm.spec.VmSpec;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.spec.Workload;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.LinkedHashMap;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -64,23 +51,8 @@ public record PackedVm(
         @JsonInclude(JsonInclude.Include.NON_NULL) Wants wants,
         @JsonInclude(JsonInclude.Include.NON_NULL) String regionsKey,
         @JsonInclude(JsonInclude.Include.NON_NULL) VmPolicy policy) {
-    private static final int MOST_CPUS = 32;
-    private static final int MOST_DISKS = 8;
-
-    private static final int MOST_NETWORKS = 4;
-    private static final int MOST_EGRESS_RULES = 64;
-    private static final int LEAST_MIB = 8;
-    private static final int MOST_WAIT_S = 24 * 3600;
-    private static final Pattern DEVICE_NAME = Pattern.compile("[A-Za-z0-9_. -]{1,64}");
-    private static final Pattern HOST_NAME = Pattern.compile("[A-Za-z0-9_]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9_])?");
-
     /** Limits kernels, initrds and modules, because they are written to host files before use. */
     public static final long MOST_BOOT_BYTES = 1 << 30;
-
-    /** The size by which a save of persistent memory may exceed twice the limit of the regions. */
-    private static final long SAVE_OVERHEAD_MIB = 64;
-
-    private static final long MAX_SEQUENCE = 1L << 32;
 
     /**
      * The ports and host directories that the bundle declares. They apply only if the user asks for that.
@@ -401,9 +373,10 @@ public record PackedVm(
             said.vm().requireNoFolders();
             SaveRestrictions.requireUnshared(said.vm());
             PackedVm known = of(said.vm(), Objects.toString(said.made(), ""), false);
-            known.validate();
-            said.validateRegions();
-            said.validatePolicy();
+            new PackedVmValidator(known).validateVm();
+            PackedVmValidator original = new PackedVmValidator(said);
+            original.validateRegions();
+            original.validatePolicy();
             Wants wants = said.wants();
             if (wants != null && known.hasMemory()) { // A resumed guest cannot mount a host directory.
                 wants = new Wants(wants.ports(), List.of(), wants.hostMode());
@@ -422,177 +395,8 @@ public record PackedVm(
         }
     }
 
-    private void validate() {
-        require(vm.memoryMib() >= LEAST_MIB && vm.memoryMib() <= MemoryLayout.MOST_MIB);
-        require(vm.cpus().count() > 0 && vm.cpus().count() <= MOST_CPUS);
-        require(vm.linux() == null || !vm.disks().isEmpty());
-        require(vm.linux() == null || vm.linux().kernel() != null || vm.hypervisor() == Hypervisor.CONTAINER);
-        require(vm.id() == null || vm.id().matches("[0-9a-f]{32}"));
-        require(HOST_NAME.matcher(vm.hostName()).matches());
-        require(vm.patienceS() >= 0 && vm.patienceS() <= MOST_WAIT_S);
-        HealthCheck health = vm.workload() == null ? null : vm.workload().health();
-        require(vm.workload() == null
-                || vm.workload().stored() == null); // A bundle must not read this cluster's secrets.
-        require(health == null
-                || (!health.command().isEmpty()
-                        && isWait(health.intervalS())
-                        && isWait(health.timeoutS())
-                        && health.retries() >= 1));
-        require(vm.disks().size() <= MOST_DISKS && vm.networks().size() <= MOST_NETWORKS);
-        require(vm.boot().modules().size() <= Boot.MOST_MODULES);
-        vm.boot().modules().forEach(module -> require(module.path() != null && module.args() != null));
-        vm.networks().forEach(ResolvedSpec.Nic::wanted); // The conversion validates the fields.
-        require(vm.networks().stream().skip(1).allMatch(nic -> nic.cluster() == null));
-        vm.clusterInterface()
-                .map(ClusterInterface::egress)
-                .ifPresent(rules -> require(
-                        rules.size() <= MOST_EGRESS_RULES && vm.networks().size() == 1));
-        require((vm.memory() == null) == (vm.state() == null));
-        vm.extras().devices().forEach((kind, setting) -> require(isDisc(kind) || setting.isBoolean()));
-        validateShape(vm.extras().shape());
-        if (vm.extras().hardware() != null) {
-            validateHardware(vm.extras().hardware());
-        }
-        requireOwnVolumes();
-        parts().forEach(part -> requireId(part.manifest()));
-        if (hasMemory()) {
-            requireId(state().id());
-            require(vm.hypervisor() != Hypervisor.AUTO);
-        }
-    }
-
-    private void validatePolicy() {
-        if (policy != null) {
-            require(VmSpec.areValidLabels(policy.labels()));
-            require(policy.rules().idleTimeoutS() == null
-                    || isWait(policy.rules().idleTimeoutS()));
-            require(policy.rules().gcPolicy().isValid());
-        }
-    }
-
-    private void validateShape(Shape shape) {
-        require(shape.maxCpus() >= 0 && shape.maxCpus() <= MOST_CPUS);
-        require(shape.maxMemoryMib() >= 0 && shape.maxMemoryMib() <= MemoryLayout.MOST_MIB);
-        require(shape.sockets() >= 1 && shape.sockets() <= MOST_CPUS);
-        requireShares(shape.socketCpus(), shape.sockets(), vm.cpus().count());
-        requireShares(shape.nodeMemoryMib(), shape.sockets(), vm.memoryMib());
-        require(shape.detached().stream().allMatch(DEVICE_NAME.asMatchPredicate()));
-    }
-
-    private static void requireShares(List<Integer> shares, int sockets, int total) {
-        require(shares.isEmpty()
-                || (shares.size() == sockets
-                        && shares.stream().allMatch(share -> share >= 0)
-                        && shares.stream().mapToLong(share -> share).sum() == total));
-    }
-
-    private void validateHardware(Hardware hardware) {
-        MachineLayout layout = hardware.layout();
-        require(hardware.bootMemoryMib() >= LEAST_MIB
-                && hardware.bootMemoryMib() <= MemoryLayout.MOST_MIB - layout.totalHeadroomMib());
-        require(vm.memoryMib() <= vm.mappedMib());
-        require(hardware.windowMib() >= 0 && hardware.windowMib() <= hardware.maxWindowMib());
-        require(hardware.windowMib() == 0 || !vm.disks().isEmpty());
-        require(layout.addedMib().stream().mapToInt(mib -> mib).sum() < vm.memoryMib());
-        require(layout.sockets() <= MOST_CPUS && layout.maxCpus() < MOST_CPUS + layout.sockets());
-        require(hardware.bootCpus() >= 1 && hardware.bootCpus() <= layout.maxCpus());
-        require(layout.cpus().containsAll(hardware.offlineCpus()));
-        require(layout.slots().keySet().stream().allMatch(DEVICE_NAME.asMatchPredicate()));
-    }
-
-    private void validateRegions() {
-        StoredSave save = vm.extras().regions();
-        require(!hasPersistentMemory() || (vm.linux() != null && (hasRegions() || !hasMemory())));
-        if (hasRegions()) {
-            // With a wrapped key, a bundle could make a cluster decrypt the regions of another VM.
-            require(save.key() == null);
-            require(save.sequence() >= 0 && save.sequence() <= MAX_SEQUENCE);
-            require(save.approved() == null || save.approved().matches("\\p{Print}{1,256}"));
-            require(regionsKey == null || regionsKey.matches("[0-9a-f]{64}"));
-        } else {
-            require(regionsKey == null && (save == null || save.equals(StoredSave.EMPTY)));
-        }
-    }
-
-    /** Requires content for every volume. Otherwise the VM would mount the cluster's existing volume of that name. */
-    private void requireOwnVolumes() {
-        List<VolumeMount> volumes = vm.extras().volumes();
-        require(volumes.size() <= MOST_DISKS && (volumes.isEmpty() || vm.linux() != null));
-        require(volumes.stream().map(VolumeMount::name).distinct().count() == volumes.size());
-        for (VolumeMount volume : volumes) {
-            require(volume.content() != null);
-            require(VolumeMount.wrongName(volume.name()).isEmpty());
-            require(VolumeMount.wrongPath(volume.path()).isEmpty());
-            require(volume.sizeMib() >= VolumeMount.LEAST_SIZE_MIB && volume.sizeMib() <= VolumeMount.MOST_SIZE_MIB);
-        }
-    }
-
-    private static boolean isWait(int seconds) {
-        return seconds >= 1 && seconds <= MOST_WAIT_S;
-    }
-
-    private static boolean isDisc(String kind) {
-        return kind.equals("cd");
-    }
-
-    /** Ids are also used as file names. */
-    private static void requireId(String id) {
-        require(id.matches("[0-9a-f]{64}"));
-    }
-
-    private static void require(boolean sound) {
-        if (!sound) {
-            throw new IllegalArgumentException("invalid VM description");
-        }
-    }
-
-    private StoredState state() {
-        return StoredState.of(vm.state(), vm.hypervisor());
-    }
-
-    /** A manifest and the maximum size of its content. */
-    private record Part(String manifest, long mostBytes) {}
-
-    /** Returns all manifests, in the order in which starting the VM needs them. */
-    private List<Part> parts() {
-        List<Part> all = new ArrayList<>();
-        ImageLinux linux = vm.linux();
-        if (linux != null) {
-            Stream.of(linux.kernel(), linux.initrd(), linux.modules())
-                    .filter(Objects::nonNull)
-                    .flatMap(StoredFile::manifests)
-                    .forEach(manifest -> all.add(new Part(manifest, MOST_BOOT_BYTES)));
-        }
-        vm.boot().storedFiles().forEach(file -> all.add(new Part(file.manifest(), MOST_BOOT_BYTES)));
-        if (hasRegions()) {
-            long maxMib = 2L * vm.extras().persistentMemory().maxMib() + SAVE_OVERHEAD_MIB;
-            all.add(new Part(vm.extras().regions().manifest(), maxMib << 20));
-        }
-        if (hasMemory()) {
-            if (state().isManifest()) {
-                all.add(new Part(state().id(), StoredState.MAX_BYTES));
-            }
-            all.add(new Part(vm.memory(), (long) vm.mappedMib() << 20));
-        }
-        vm.disks().forEach(disk -> all.add(new Part(disk.manifest(), Long.MAX_VALUE)));
-        vm.extras().volumes().forEach(volume -> all.add(new Part(volume.content(), (long) volume.sizeMib() << 20)));
-        JsonNode disc = vm.extras().devices().get("cd");
-        if (disc != null) {
-            all.add(new Part(disc.asText(), Long.MAX_VALUE));
-        }
-        return all;
-    }
-
-    /** Returns the VM's distinct chunks, in the order in which starting the VM needs them. */
+    /** See {@link PackedContent#chunks}. */
     Set<ChunkId> chunks(ChunkSource source) throws IOException {
-        Set<ChunkId> all = new LinkedHashSet<>();
-        if (hasMemory() && !state().isManifest()) {
-            all.add(ChunkId.ofHex(state().id()));
-        }
-        for (Part part : parts()) {
-            ManifestStore.forEach(
-                    ChunkId.ofHex(part.manifest()), source, ManifestStore.MAX_EXTENTS, part.mostBytes(), all::add);
-        }
-        return all;
+        return new PackedContent(this).chunks(source);
     }
 }

@@ -4,7 +4,6 @@ import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.vm.agent.AgentException;
 import dev.stardust.vm.agent.Execution;
-import dev.stardust.vm.agent.ExitStatus;
 import dev.stardust.vm.agent.GuestAgent;
 import dev.stardust.vm.agent.GuestCommand;
 import dev.stardust.vm.agent.OutputListener;
@@ -13,7 +12,6 @@ import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.driver.Capability;
 import dev.stardust.vm.spec.GuestSetup;
-import dev.stardust.vm.spec.HealthCheck;
 import dev.stardust.vm.spec.Workload;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -484,41 +482,26 @@ public final class GuestAgents {
 
     private void check(Guest guest) {
         DiscardedOutput drain = new DiscardedOutput();
-        then(guest, start(guest.vm, guest.agent, healthCommand(guest.spec.workload()), drain), (execution, failure) -> {
-            if (failure != null) {
-                return guest.supervisor.checked(Causes.text(failure), now());
-            }
-            guest.check = drain.attach(execution);
-            then(
-                    guest,
-                    execution.exit(),
-                    (status, lost) -> guest.check == execution
-                            ? guest.supervisor.checked(
-                                    lost == null ? failureOf(guest, status, drain) : Causes.text(lost), now())
-                            : List.of());
-            return List.of();
-        });
-    }
-
-    /** Returns null if the check has passed. */
-    private static String failureOf(Guest guest, ExitStatus status, DiscardedOutput output) {
-        List<String> command = guest.spec.workload().health().command();
-        if (status.code() == 0) {
-            return null;
-        }
-        return command.get(0).equals(HealthCheck.BUILT_IN)
-                ? "nothing listens on port " + command.get(command.size() - 1)
-                : "exit code " + status.code() + (output.end().isEmpty() ? "" : ": " + output.end());
-    }
-
-    /**
-     * A check runs like the workload. The built-in probes run as root, because another user may not start the agent.
-     */
-    static GuestCommand healthCommand(Workload workload) {
-        List<String> command = workload.health().command();
-        return command.get(0).equals(HealthCheck.BUILT_IN)
-                ? GuestCommand.of(command.toArray(String[]::new))
-                : new GuestCommand(command, workload.variables(), workload.folder(), workload.user(), null, false);
+        then(
+                guest,
+                start(guest.vm, guest.agent, HealthChecks.command(guest.spec.workload()), drain),
+                (execution, failure) -> {
+                    if (failure != null) {
+                        return guest.supervisor.checked(Causes.text(failure), now());
+                    }
+                    guest.check = drain.attach(execution);
+                    then(
+                            guest,
+                            execution.exit(),
+                            (status, lost) -> guest.check == execution
+                                    ? guest.supervisor.checked(
+                                            lost == null
+                                                    ? HealthChecks.failureOf(guest.spec.workload(), status, drain)
+                                                    : Causes.text(lost),
+                                            now())
+                                    : List.of());
+                    return List.of();
+                });
     }
 
     private static void stopCheck(Guest guest) {

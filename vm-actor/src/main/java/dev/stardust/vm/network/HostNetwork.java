@@ -1,13 +1,9 @@
 package dev.stardust.vm.network;
 
-import dev.stardust.chunk.file.ProcessUser;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.retry.RetryPolicy;
 import java.io.IOException;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -30,7 +26,6 @@ public final class HostNetwork implements AutoCloseable {
 
     private static final long LINGER_S = 30;
     private static final int DNS_PORT = 53;
-    private static final Path TUN = Path.of("/dev/net/tun");
 
     private final NetworkSettings settings;
     private final CommandRunner runner;
@@ -38,7 +33,7 @@ public final class HostNetwork implements AutoCloseable {
     private final HostPorts ports;
     private final PortRelays relays;
     private final FirewallStatus firewall;
-    private final String tapPrefix;
+    private final TapDevices taps;
     private volatile NetworkState state;
 
     /** Whether this process has set up the NAT bridge and its rules. */
@@ -52,9 +47,6 @@ public final class HostNetwork implements AutoCloseable {
     /** The number of {@link #linger} periods that have not expired. */
     private int lingering;
 
-    /** Unused taps on the NAT bridge, which are kept while it lingers. */
-    private final Set<String> spareTaps = new HashSet<>();
-
     /** Loads the state file. Call {@link #recover} before changing any network. */
     public HostNetwork(NetworkSettings settings, CommandRunner runner) {
         this.settings = settings;
@@ -63,7 +55,7 @@ public final class HostNetwork implements AutoCloseable {
         ports = new HostPorts(relays::gate);
         nat = new NatNetwork(settings, runner, ports);
         firewall = new FirewallStatus(runner);
-        tapPrefix = InterfaceNames.tapPrefix(settings.nodeId());
+        taps = new TapDevices(settings.nodeId(), runner);
         state = NetworkState.read(settings.stateFile());
     }
 
@@ -132,8 +124,8 @@ public final class HostNetwork implements AutoCloseable {
             Set<String> kept = left.nics().stream().map(GuestNic::tap).collect(Collectors.toSet());
             attempt(
                     "remove unused tap devices",
-                    () -> deleteTaps(
-                            tapsOnHost().filter(name -> !kept.contains(name)).toList()));
+                    () -> taps.delete(
+                            taps.onHost().filter(name -> !kept.contains(name)).toList()));
         }
         state = left;
         attempt("record the removed networks", () -> saveState(left));
@@ -220,7 +212,7 @@ public final class HostNetwork implements AutoCloseable {
             if (kept) {
                 firewall.check(nic.bridge(), nic.behindNat());
             }
-            createTap(nic);
+            taps.create(nic);
             return nic;
         } catch (NetworkException e) {
             natMade = false; // The bridge may have been deleted, so recreate it for the next VM.
@@ -275,27 +267,16 @@ public final class HostNetwork implements AutoCloseable {
         }
     }
 
-    private void createTap(GuestNic nic) {
-        requireTaps(TUN);
-        // Workers have no capabilities, and some kernels let them open only a tap that their user owns.
-        String add = "tuntap add dev " + nic.tap() + " mode tap vnet_hdr user " + ProcessUser.id() + "\n";
-        runner.run(
-                List.of("ip", "-batch", "-"),
-                (spareTaps.remove(nic.tap()) ? "" : add) + "link set dev "
-                        + nic.tap() + " address " + nic.tapMac() + " mtu " + nic.mtu() + " master " + nic.bridge()
-                        + (nic.behindNat() ? " group " + ConnectionLimits.TAP_GROUP : "") + " up\n");
-    }
-
     /** Creates the taps that sleeping VMs have lost in a reboot of the host. */
     public synchronized void restoreTaps(Set<String> vms) {
         List<GuestNic> wanted = state.nics().stream()
                 .filter(nic -> nic.tap() != null && vms.contains(nic.vm()))
                 .toList();
         attempt("restore the networks of sleeping VMs", () -> {
-            List<String> present = wanted.isEmpty() ? List.of() : tapsOnHost().toList();
+            List<String> present = wanted.isEmpty() ? List.of() : taps.onHost().toList();
             wanted.stream()
                     .filter(nic -> !present.contains(nic.tap()))
-                    .forEach(nic -> attempt("restore the network of VM " + nic.vm(), () -> createTap(nic)));
+                    .forEach(nic -> attempt("restore the network of VM " + nic.vm(), () -> taps.create(nic)));
         });
     }
 
@@ -337,14 +318,6 @@ public final class HostNetwork implements AutoCloseable {
                 .filter(nic -> socket.equals(nic.socket()))
                 .forEach(nic -> PasstNetwork.start(
                         nic.withPorts(relays.inner(nic.vm(), nic.ports())), settings.passtLibraries(), runner));
-    }
-
-    static void requireTaps(Path device) {
-        if (!Files.exists(device)) {
-            throw new NetworkException("VM networks need " + device
-                    + ", which does not exist: run 'modprobe tun' (in a container, pass the device in), or start"
-                    + " the node with --nat passt");
-        }
     }
 
     /** passt may ignore a port that it cannot open, and shares a UDP port with its owner, so the ports are probed first. */
@@ -410,13 +383,7 @@ public final class HostNetwork implements AutoCloseable {
         List<GuestNic> going = state.nics().stream().filter(gone).toList();
         going.stream().filter(nic -> nic.socket() != null).forEach(PasstNetwork::stop);
         going.forEach(ports::close);
-        if (lingers()) {
-            going.stream().filter(GuestNic::behindNat).map(GuestNic::tap).forEach(spareTaps::add);
-        }
-        deleteTaps(going.stream()
-                .map(GuestNic::tap)
-                .filter(tap -> tap != null && !spareTaps.contains(tap))
-                .toList());
+        taps.release(going, lingers());
         saveState(state.without(gone));
         if (going.stream().anyMatch(GuestNic::behindNat)
                 && (lingers() || !state.behindNat().isEmpty())) {
@@ -451,8 +418,7 @@ public final class HostNetwork implements AutoCloseable {
         if (lingers()) {
             return;
         }
-        attempt("remove unused tap devices", () -> deleteTaps(List.copyOf(spareTaps)));
-        spareTaps.clear();
+        attempt("remove unused tap devices", taps::deleteSpares);
         if (state.subnet() != null && state.behindNat().isEmpty()) {
             natMade = false;
             stopGuard();
@@ -463,31 +429,18 @@ public final class HostNetwork implements AutoCloseable {
         }
     }
 
-    private Stream<String> tapsOnHost() {
-        return HostLinks.taps(runner).names().stream().filter(name -> name.startsWith(tapPrefix));
-    }
-
-    /** Deletes these taps, ignoring any that do not exist. */
-    private void deleteTaps(List<String> taps) {
-        try {
-            deleteAll(taps);
-        } catch (NetworkException e) {
-            // Some were already gone. Listing all taps is slow, so it is done only now.
-            deleteAll(tapsOnHost().filter(taps::contains).toList());
-        }
-    }
-
-    private void deleteAll(List<String> taps) {
-        if (!taps.isEmpty()) {
-            runner.run(
-                    List.of("ip", "-batch", "-"),
-                    taps.stream().map(tap -> "link delete dev " + tap + "\n").collect(Collectors.joining()));
-        }
-    }
-
     private GuestNic bridgedNic(String vm, int index, NicSpec spec) {
         return new GuestNic(
-                vm, index, freeTap(), null, spec.bridge(), mac(vm, index, spec), spec.mtu(), null, null, List.of());
+                vm,
+                index,
+                taps.freeName(state.nics()),
+                null,
+                spec.bridge(),
+                mac(vm, index, spec),
+                spec.mtu(),
+                null,
+                null,
+                List.of());
     }
 
     private GuestNic natNic(String vm, int index, NicSpec spec, String wantedAddress) {
@@ -512,7 +465,7 @@ public final class HostNetwork implements AutoCloseable {
         return new GuestNic(
                 vm,
                 index,
-                freeTap(),
+                taps.freeName(state.nics()),
                 null,
                 settings.bridge(),
                 mac(vm, index, spec),
@@ -520,11 +473,6 @@ public final class HostNetwork implements AutoCloseable {
                 Subnet.text(address) + "/" + subnet.prefixLength(),
                 Subnet.text(subnet.gateway()),
                 spec.ports());
-    }
-
-    private String freeTap() {
-        return InterfaceNames.freeTap(
-                tapPrefix, state.nics().stream().map(GuestNic::tap).collect(Collectors.toSet()));
     }
 
     private String mac(String vm, int index, NicSpec spec) {

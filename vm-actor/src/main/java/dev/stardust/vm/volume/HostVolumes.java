@@ -2,8 +2,6 @@ package dev.stardust.vm.volume;
 
 import dev.stardust.chunk.arrival.DiskArrivals;
 import dev.stardust.chunk.chunk.ChunkId;
-import dev.stardust.chunk.chunk.NativeBuffer;
-import dev.stardust.chunk.file.Tool;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.store.ChunkSink;
@@ -34,7 +32,6 @@ import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -66,9 +63,6 @@ public final class HostVolumes {
     private static final String LEFTOVER = ".leftover-";
 
     private static final long BYTES_PER_MIB = 1 << 20;
-
-    /** A larger file system gets a layout whose tables take less space while it is empty. */
-    private static final long SPREAD_TABLES_BYTES = 256L << 30;
 
     /** The manifest id of a disk that contains only zeros. */
     private static final ChunkId ZEROS = ChunkId.ZERO;
@@ -429,50 +423,12 @@ public final class HostVolumes {
     private void makeEmpty(VolumeMount volume, Path made) throws IOException {
         int mib = volume.sizeMib() == 0 ? VolumeMount.DEFAULT_SIZE_MIB : volume.sizeMib();
         Path image = made.resolve("image");
-        format(image, mib * BYTES_PER_MIB);
+        EmptyFileSystem.format(image, mib * BYTES_PER_MIB);
         try (DeltaVolume disk = zeros(made, mib * BYTES_PER_MIB)) {
-            copy(image, disk);
+            EmptyFileSystem.copy(image, disk);
             disk.flush();
         }
         Files.delete(image);
-    }
-
-    /** Creates an empty ext4 file system. It has no lost+found, because databases require an empty data directory. */
-    private static void format(Path image, long sizeBytes) throws IOException {
-        try (NativeFile file = NativeFile.create(image)) {
-            file.truncate(sizeBytes);
-        }
-        String purpose = "to format a volume";
-        List<String> mkfs = new ArrayList<>(List.of(
-                Tool.ofSystem("mkfs.ext4"),
-                "-q",
-                "-F",
-                "-m",
-                "0",
-                "-E",
-                "lazy_itable_init=1,lazy_journal_init=1,nodiscard,root_owner=0:0"));
-        if (sizeBytes > SPREAD_TABLES_BYTES) {
-            mkfs.addAll(List.of("-O", "meta_bg,^resize_inode", "-G", "256"));
-        }
-        mkfs.add(image.toString());
-        Tool.run("e2fsprogs", purpose, mkfs);
-        Tool.run(
-                "e2fsprogs",
-                purpose,
-                List.of(Tool.ofSystem("debugfs"), "-w", "-R", "rmdir lost+found", image.toString()));
-    }
-
-    private static void copy(Path image, DeltaVolume disk) throws IOException {
-        try (NativeBuffer block = new NativeBuffer(DeltaVolume.BLOCK_BYTES);
-                NativeFile file = NativeFile.openRead(image)) {
-            long end = file.size();
-            for (long at = file.nextData(0); at < end; at = file.nextData(at)) {
-                for (long hole = file.nextHole(at); at < hole; at += DeltaVolume.BLOCK_BYTES) {
-                    file.read(at, block.address(), DeltaVolume.BLOCK_BYTES);
-                    disk.writeBlock(at / DeltaVolume.BLOCK_BYTES, block.address());
-                }
-            }
-        }
     }
 
     /**

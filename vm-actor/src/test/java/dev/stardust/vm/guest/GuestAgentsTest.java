@@ -210,7 +210,7 @@ public class GuestAgentsTest {
 
     @Test
     void runsHealthCommandLikeWorkloadAndBuiltInProbeAsRoot() {
-        Function<String, GuestCommand> check = program -> GuestAgents.healthCommand(new Workload(
+        Function<String, GuestCommand> check = program -> HealthChecks.command(new Workload(
                 List.of("serve"),
                 Map.of("V", "1"),
                 "/app",

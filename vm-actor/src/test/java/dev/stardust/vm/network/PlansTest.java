@@ -175,7 +175,7 @@ class PlansTest {
 
     @Test
     void hostRestrictionsAreReportedWithARemedy() {
-        Exception taps = assertThrows(NetworkException.class, () -> HostNetwork.requireTaps(Path.of("/dev/net/none")));
+        Exception taps = assertThrows(NetworkException.class, () -> TapDevices.requireTaps(Path.of("/dev/net/none")));
         assertTrue(taps.getMessage().contains("'modprobe tun'"), taps.getMessage());
         String denied = PasstNetwork.refused(
                         Path.of("/data/run/passt"),
