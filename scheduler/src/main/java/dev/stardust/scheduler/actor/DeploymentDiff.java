@@ -5,7 +5,6 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.scheduler.actor.DeploymentPlan.Step;
 import dev.stardust.scheduler.deploy.ApplicationPlan;
 import dev.stardust.scheduler.deploy.VolumePlan;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.VmEntry;
@@ -77,15 +76,15 @@ final class DeploymentDiff {
         }
     }
 
-    /** An existing VM keeps its id. A new VM gets none while older nodes run, because they would drop it. */
+    /** An existing VM keeps its id. */
     private VmEntry identified(VmEntry wanted) {
         VmEntry before = picture.vms().get(wanted.spec().name());
-        String id = null;
+        String id;
         if (before != null) {
             id = before.spec().id();
         } else if (options.back() && wanted.spec().id() != null) {
             id = wanted.spec().id(); // A VM from a backup still owns its snapshots and its persistent memory.
-        } else if (picture.allHaveLevel(HostEntry.VM_TRACKING_LEVEL)) {
+        } else {
             id = UUID.randomUUID().toString().replace("-", "");
         }
         return wanted.with(wanted.spec().withId(id));

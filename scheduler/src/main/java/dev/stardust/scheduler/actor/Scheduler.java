@@ -15,7 +15,6 @@ import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.VmEntry;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.Iterator;
@@ -28,7 +27,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BiPredicate;
-import java.util.function.Function;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.apache.pekko.actor.typed.Behavior;
 import org.apache.pekko.actor.typed.javadsl.AbstractBehavior;
@@ -162,14 +160,13 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
             TimerScheduler<Command> timers,
             Catalog catalog,
             Hosts hosts,
-            EventLog events,
-            Function<VmEntry, CompletionStage<VmEntry>> resize) {
+            EventLog events) {
         super(context);
         this.events = events;
         silentHosts = new SilentHosts(catalog);
         this.catalog = catalog;
         this.hosts = new HostDesk(hosts);
-        MoveRequests requests = new MoveRequests(context.getSelf(), context.getSystem(), events, resize);
+        MoveRequests requests = new MoveRequests(context.getSelf(), context.getSystem());
         MoveExecutor moves = MoveExecutor.onLeader(catalog, this.hosts, events, requests::submit);
         new PeriodicDuties(
                         catalog,
@@ -189,18 +186,9 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
 
     /** Creates a scheduler that logs its automatic decisions as events. */
     public static Behavior<Command> create(Catalog catalog, Hosts hosts, EventLog events) {
-        return create(catalog, hosts, events, CompletableFuture::completedStage);
-    }
 
-    /**
-     * Creates a scheduler that grows the disks of a stopped VM when it moves the VM.
-     *
-     * @param resize returns an entry whose disks have the sizes of its revision
-     */
-    public static Behavior<Command> create(
-            Catalog catalog, Hosts hosts, EventLog events, Function<VmEntry, CompletionStage<VmEntry>> resize) {
-        return Behaviors.setup(context ->
-                Behaviors.withTimers(timers -> new Scheduler(context, timers, catalog, hosts, events, resize)));
+        return Behaviors.setup(
+                context -> Behaviors.withTimers(timers -> new Scheduler(context, timers, catalog, hosts, events)));
     }
 
     @Override
@@ -214,7 +202,6 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                 .onMessage(Follow.class, this::onFollow)
                 .onMessage(Due.class, this::onDue)
                 .onMessage(PeriodicDuties.Duty.class, this::onDuty)
-                .onMessage(SchedulerV1.Deploy.class, this::onDeployV1)
                 .build();
     }
 
@@ -257,7 +244,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     }
 
     private boolean decides() {
-        return catalog.leaderTerm().isPresent() || catalog.isLeaderOlder();
+        return catalog.leaderTerm().isPresent();
     }
 
     private CompletionStage<WishPlan> decide(SchedulerRequest request, String id) {
@@ -266,7 +253,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         return catalog.change("planning a request", picture -> {
                     OptionalLong term = catalog.leaderTerm();
                     plannedIn.set(term.orElse(0));
-                    if (!decides()) {
+                    if (term.isEmpty()) {
                         throw new IllegalStateException("this node is not the leader");
                     }
                     if (request.reserves()) {
@@ -292,15 +279,9 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                                                 + " is busy: it, or another VM of its deployment, is being deployed, snapshotted or restored. Wait for that to finish,"
                                                 + " and try again. A changed file replaces a deploy that is stuck");
                             });
-                    return term.isPresent() ? plan.inTerm(term.getAsLong()) : plan.inAnyTerm();
+                    return plan.inTerm(term.getAsLong());
                 })
                 .thenCompose(plan -> plan.commitMore(catalog, plannedIn.get()));
-    }
-
-    private Behavior<Command> onDeployV1(SchedulerV1.Deploy deploy) {
-        ActorRef<Command> self = getContext().getSelf();
-        getContext().spawnAnonymous(V1DeployAdapter.create(deploy, catalog.now(), self));
-        return this;
     }
 
     private Behavior<Command> onPlanned(Planned m) {
