@@ -73,8 +73,7 @@ final class FakeMoves {
         return MoveExecutor.onLeader(catalog, hosts, events, this::submit);
     }
 
-    private CompletionStage<?> submit(MoveStep submitted) {
-        MoveStep step = (MoveStep) submitted;
+    private CompletionStage<?> submit(MoveStep step) {
         String line = !(step instanceof MoveStep.Offline offline)
                 ? "migrate " + step.name()
                 : offline.move().copies() ? "copy " + offline.move().volumes() : "restart " + offline.restarts();
