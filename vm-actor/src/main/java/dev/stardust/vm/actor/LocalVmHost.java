@@ -3,6 +3,7 @@ package dev.stardust.vm.actor;
 import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.BlockingTasks;
+import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.StartSource;
 import dev.stardust.vm.layout.DataLayout;
@@ -43,6 +44,7 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
 
     /**
      * @param lazy null if saved memory is always fetched completely
+     * @param cachesBoots whether the VMs of this host use cached boots
      * @param features creates the hooks; it must not use the services, which are still being set up
      */
     public LocalVmHost(
@@ -53,11 +55,12 @@ public final class LocalVmHost implements VmHost, AutoCloseable {
             Workers workers,
             HostNetwork network,
             Hypervisors hypervisors,
-            SavedBoots boots,
+            Catalog catalog,
+            boolean cachesBoots,
             Executor blocking,
             Function<HostServices, List<VmHook>> features) {
-        services =
-                new HostServices(data, chunks, disks, lazy, workers, network, hypervisors, boots, blocking, features);
+        services = new HostServices(
+                data, chunks, disks, lazy, workers, network, hypervisors, catalog, cachesBoots, blocking, features);
         hooks = services.hooks;
         records = services.records;
         this.blocking = services.blocking;

@@ -210,7 +210,7 @@ public class GuestAgentsTest {
 
     @Test
     void runsHealthCommandLikeWorkloadAndBuiltInProbeAsRoot() {
-        Function<String, GuestCommand> check = program -> GuestAgents.healthCommand(Workload.builder()
+        Function<String, GuestCommand> check = program -> HealthChecks.command(Workload.builder()
                 .command(List.of("serve"))
                 .variables(Map.of("V", "1"))
                 .folder("/app")
