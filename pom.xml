@@ -184,6 +184,12 @@
         <version>${bouncycastle.version}</version>
       </dependency>
       <dependency>
+        <!-- The version that jackson-dataformat-yaml uses. -->
+        <groupId>org.yaml</groupId>
+        <artifactId>snakeyaml</artifactId>
+        <version>2.5</version>
+      </dependency>
+      <dependency>
         <groupId>commons-codec</groupId>
         <artifactId>commons-codec</artifactId>
         <version>1.19.0</version>

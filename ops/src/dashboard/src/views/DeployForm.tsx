@@ -50,19 +50,22 @@ function summaryOf(plan: Plan): string {
   return `${plan.deployment}: ${parts.filter(Boolean).join(", ") || "no VM changes"}`;
 }
 
-/** Decodes a file as editors save it, also as UTF-16 or with a byte order mark. */
+/** Decodes a file in UTF-8, or in UTF-16 with a byte order mark. */
 async function textOf(file: File): Promise<string> {
   if (file.size > MAX_FILE_BYTES) {
     throw new Error(`${file.name} is too large for this editor: use 'stardust deploy'`);
   }
-  const data = new Uint8Array(await file.arrayBuffer());
-  const encoding =
-    data[0] === 0xff || data[1] === 0 ? "utf-16le" : data[0] === 0xfe || data[0] === 0 ? "utf-16be" : "utf-8";
-  try {
-    return new TextDecoder(encoding, { fatal: true }).decode(data).replace(/\r\n?/g, "\n");
-  } catch {
-    throw new Error(`${file.name} is not valid text: save it as UTF-8`);
+  // Unlike File.text(), FileReader follows a byte order mark. It replaces invalid bytes with U+FFFD.
+  const text = await new Promise<string>((resolve, reject) => {
+    const reader = new FileReader();
+    reader.onload = () => resolve(reader.result as string);
+    reader.onerror = () => reject(new Error(`cannot read ${file.name}: choose it again`));
+    reader.readAsText(file, "utf-8");
+  });
+  if (text.includes("\0") || text.includes("\uFFFD")) {
+    throw new Error(`${file.name} is not UTF-8 text: save it as UTF-8`);
   }
+  return text.replace(/\r\n?/g, "\n");
 }
 
 function FileButton(props: { label: string; directory?: boolean; onChosen: (files: File[]) => void }) {

@@ -233,6 +233,7 @@ class ArchitectureTest {
                                     "dev.stardust.cluster.background..",
                                     "dev.stardust.cluster.retry..",
                                     "dev.stardust.cluster.file..",
+                                    "dev.stardust.cluster.text..",
                                     // Parses bucket URLs.
                                     "dev.stardust.chunk.s3..",
                                     // The token and the lock in a node's data directory.

@@ -2,7 +2,9 @@ package dev.stardust.chunk.http;
 
 import dev.stardust.cluster.security.Trust;
 import dev.stardust.cluster.security.cipher.GcmProvider;
+import dev.stardust.cluster.text.TextEncodingException;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -80,7 +82,8 @@ final class CaDirectories {
                 return List.of();
             }
             try {
-                hostAuthorities = Trust.certificates(bundle.get());
+                // The system concatenates files of any encoding into its bundle. Only the ASCII blocks matter.
+                hostAuthorities = Trust.pemCertificates(Files.readString(bundle.get(), StandardCharsets.ISO_8859_1));
             } catch (CertificateException e) {
                 throw new ConnectionSetupException(
                         bundle.get() + " is damaged. Reinstall the package ca-certificates", e);
@@ -97,6 +100,8 @@ final class CaDirectories {
             for (Path file : files) {
                 try {
                     authorities.addAll(Trust.certificates(file));
+                } catch (TextEncodingException e) {
+                    throw new ConnectionSetupException(e.getMessage(), e);
                 } catch (CertificateException | IOException e) {
                     throw new ConnectionSetupException(
                             file + " is not a readable certificate in PEM or DER format. Replace or remove the file",

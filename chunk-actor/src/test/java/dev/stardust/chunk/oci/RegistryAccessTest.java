@@ -227,6 +227,8 @@ class RegistryAccessTest {
             Files.write(file, saved);
             pull(host, false);
         }
+        Files.writeString(file, pem, StandardCharsets.UTF_16LE);
+        refused(host, false, file + " is not UTF-8 text (it has zero bytes");
     }
 
     @Test

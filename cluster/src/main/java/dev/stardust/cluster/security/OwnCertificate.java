@@ -1,8 +1,8 @@
 package dev.stardust.cluster.security;
 
+import dev.stardust.cluster.text.EncodedText;
 import java.io.IOException;
 import java.io.StringReader;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -100,7 +100,8 @@ public final class OwnCertificate {
     }
 
     private PrivateKey readKey() throws IOException, GeneralSecurityException {
-        String text = Files.readString(key, StandardCharsets.ISO_8859_1);
+        byte[] bytes = Files.readAllBytes(key);
+        String text = Trust.isDer(bytes) ? "" : EncodedText.decode(key.toString(), bytes);
         try (PEMParser blocks = new PEMParser(new StringReader(text.substring(Math.max(0, text.indexOf("-----")))))) {
             for (Object block = blocks.readObject(); block != null; block = blocks.readObject()) {
                 if ((block instanceof PEMKeyPair pair ? pair.getPrivateKeyInfo() : block)

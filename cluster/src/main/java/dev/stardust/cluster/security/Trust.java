@@ -1,9 +1,9 @@
 package dev.stardust.cluster.security;
 
 import dev.stardust.cluster.security.cipher.GcmProvider;
+import dev.stardust.cluster.text.EncodedText;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.GeneralSecurityException;
@@ -26,8 +26,8 @@ import javax.net.ssl.TrustManagerFactory;
 import javax.net.ssl.X509TrustManager;
 
 /**
- * Builds the TLS contexts that decide which certificates a connection trusts. It loads no library, because the
- * CLI uses it too.
+ * Builds the TLS contexts that decide which certificates a connection trusts. It loads no cryptography library,
+ * because the CLI uses it too.
  */
 public final class Trust {
     private static final Pattern PEM = Pattern.compile("-----BEGIN CERTIFICATE-----([^-]*)-----END CERTIFICATE-----");
@@ -88,11 +88,20 @@ public final class Trust {
         }
     }
 
-    /** Reads the one or more certificates of a PEM or DER file. Text around the PEM blocks, and its encoding, do not matter. */
+    /** Reads the one or more certificates of a PEM or DER file. */
     public static List<X509Certificate> certificates(Path file) throws IOException, CertificateException {
         byte[] bytes = Files.readAllBytes(file);
-        // Without its zero bytes, UTF-16 as Windows writes it is ASCII.
-        Matcher blocks = PEM.matcher(new String(bytes, StandardCharsets.ISO_8859_1).replace("\0", ""));
+        return isDer(bytes) ? List.of(decode(bytes)) : pemCertificates(EncodedText.decode(file.toString(), bytes));
+    }
+
+    /** Whether the bytes start like a DER certificate: with a SEQUENCE of over 127 bytes. No UTF-8 text starts so. */
+    public static boolean isDer(byte[] bytes) {
+        return bytes.length > 1 && bytes[0] == 0x30 && (bytes[1] & 0xc0) == 0x80;
+    }
+
+    /** Parses one or more PEM blocks, and ignores the text around them. */
+    public static List<X509Certificate> pemCertificates(String text) throws CertificateException {
+        Matcher blocks = PEM.matcher(text);
         List<X509Certificate> certificates = new ArrayList<>();
         try {
             while (blocks.find()) {
@@ -101,7 +110,10 @@ public final class Trust {
         } catch (IllegalArgumentException e) {
             throw new CertificateException("invalid Base64", e);
         }
-        return certificates.isEmpty() ? List.of(decode(bytes)) : certificates;
+        if (certificates.isEmpty()) {
+            throw new CertificateException("the file has no certificate in PEM or DER format");
+        }
+        return certificates;
     }
 
     /** Returns the SHA-256 of a public key, in hex. Internal: not part of the supported API. */

@@ -3,6 +3,7 @@ package dev.stardust.ops.client;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.client.StardustException.Code;
 import java.io.IOException;
+import java.nio.charset.CharacterCodingException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -319,7 +320,13 @@ public final class StardustClient {
 
     private static String read(Path file) {
         try {
-            return Files.readString(file);
+            String text = Files.readString(file);
+            if (text.indexOf(0) >= 0) {
+                throw new CharacterCodingException(); // UTF-16 without a byte order mark can be valid UTF-8.
+            }
+            return text;
+        } catch (CharacterCodingException e) {
+            throw new StardustException(Code.USAGE, file + " is not UTF-8 text: save it as UTF-8", e);
         } catch (IOException e) {
             throw new StardustException(Code.USAGE, "cannot read " + file + ": check its path and permissions", e);
         }

@@ -3,6 +3,8 @@ package dev.stardust.ops.compose;
 import dev.stardust.chunk.file.TemporaryDirectory;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.text.EncodedText;
+import dev.stardust.cluster.text.TextEncodingException;
 import dev.stardust.ops.resource.Dashboard;
 import dev.stardust.ops.resource.Volumes;
 import java.io.IOException;
@@ -175,7 +177,9 @@ public final class UploadedProject {
                 throw usage("the project's Compose files and files of variables exceed " + (MAX_TEXT_BYTES >> 20)
                         + " MiB or " + MAX_TEXT_FILES + " uses: use 'stardust deploy' for this project");
             }
-            return EncodedText.decode(shown, Files.readAllBytes(root.resolve(shown)));
+            return EncodedText.decode(shown.toString(), Files.readAllBytes(root.resolve(shown)));
+        } catch (TextEncodingException e) {
+            throw usage(e.getMessage());
         } catch (IOException e) {
             throw usage("the project has no file " + shown + ": choose the whole directory of the project");
         }

@@ -8,6 +8,7 @@ import dev.stardust.cluster.security.Credentials;
 import dev.stardust.cluster.security.HostKey;
 import dev.stardust.cluster.security.TlsStage;
 import dev.stardust.cluster.security.Trust;
+import dev.stardust.cluster.text.TextEncodingException;
 import dev.stardust.hypervisor.libc.OwnerOnly;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.launch.TokenFile;
@@ -153,7 +154,7 @@ final class NodeKeys {
                                     .equals(authority.certificate().getPublicKey())
                     ? signed
                     : null;
-        } catch (CertificateException e) {
+        } catch (CertificateException | TextEncodingException e) {
             throw new ClusterException(
                     ErrorCode.REFUSED, file + " is damaged: copy it from another node, or delete it");
         }

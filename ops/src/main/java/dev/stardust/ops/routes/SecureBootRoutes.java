@@ -6,7 +6,6 @@ import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.resource.SecureBoot;
 import dev.stardust.ops.vm.SecureBootService;
 import dev.stardust.vm.secureboot.Certificates;
-import java.nio.charset.StandardCharsets;
 import java.security.cert.X509Certificate;
 import java.util.List;
 
@@ -23,7 +22,7 @@ record SecureBootRoutes(SecureBootService secureBoot) {
     }
 
     private static X509Certificate certificate(String pem) {
-        List<X509Certificate> found = Certificates.parse(pem.getBytes(StandardCharsets.UTF_8));
+        List<X509Certificate> found = Certificates.parse(pem);
         if (found.size() != 1) {
             throw new ClusterException(
                     ErrorCode.USAGE, "'certificate' must contain exactly one X.509 certificate in PEM format");

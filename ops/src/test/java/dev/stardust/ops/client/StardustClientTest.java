@@ -19,6 +19,8 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.net.ProxySelector;
 import java.net.ServerSocket;
+import java.nio.charset.Charset;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -136,6 +138,14 @@ class StardustClientTest {
         Thread.currentThread().interrupt();
         fails(Code.INTERRUPTED, "to stop", () -> client.awaitStopped("running"));
         assertTrue(Thread.interrupted());
+    }
+
+    @Test
+    void rejectsAFileThatIsNotUtf8(@TempDir Path directory) throws IOException {
+        for (Charset charset : List.of(StandardCharsets.UTF_16, StandardCharsets.UTF_16LE)) {
+            Path token = Files.writeString(directory.resolve("token"), "secret", charset);
+            fails(Code.USAGE, token + " is not UTF-8 text", () -> StardustClient.of(address, token));
+        }
     }
 
     @Test

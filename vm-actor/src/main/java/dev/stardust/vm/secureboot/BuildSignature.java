@@ -27,7 +27,7 @@ public final class BuildSignature {
      *
      * @param keyFile the content of a PEM file with an unencrypted RSA, EC or EdDSA private key
      */
-    public static String sign(String files, byte[] keyFile) throws GeneralSecurityException {
+    public static String sign(String files, String keyFile) throws GeneralSecurityException {
         PrivateKey key = privateKey(keyFile);
         Signature signature = algorithm(key);
         signature.initSign(key);
@@ -55,9 +55,8 @@ public final class BuildSignature {
                 });
     }
 
-    private static PrivateKey privateKey(byte[] file) throws GeneralSecurityException {
-        try (PEMParser pem =
-                new PEMParser(new StringReader(new String(file, StandardCharsets.UTF_8).replace("\uFEFF", "")))) {
+    private static PrivateKey privateKey(String file) throws GeneralSecurityException {
+        try (PEMParser pem = new PEMParser(new StringReader(file))) {
             for (Object block = pem.readObject(); block != null; block = pem.readObject()) {
                 if (block instanceof PEMKeyPair pair) {
                     return new JcaPEMKeyConverter().getPrivateKey(pair.getPrivateKeyInfo());

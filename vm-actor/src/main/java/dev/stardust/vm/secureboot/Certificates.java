@@ -1,8 +1,10 @@
 package dev.stardust.vm.secureboot;
 
 import dev.stardust.chunk.manifest.Sha256;
+import dev.stardust.cluster.security.Trust;
+import dev.stardust.cluster.text.EncodedText;
+import dev.stardust.cluster.text.TextEncodingException;
 import java.io.ByteArrayInputStream;
-import java.nio.charset.StandardCharsets;
 import java.security.cert.CertificateEncodingException;
 import java.security.cert.CertificateException;
 import java.security.cert.CertificateFactory;
@@ -18,20 +20,22 @@ public final class Certificates {
 
     private Certificates() {}
 
-    /**
-     * Returns the certificates in a DER or PEM file; none if any is damaged. Text and keys around PEM blocks are
-     * ignored.
-     */
-    public static List<X509Certificate> parse(byte[] file) {
-        // Without its zero bytes, PEM that was saved as UTF-16 reads like ASCII.
-        List<String> blocks = PEM.matcher(new String(file, StandardCharsets.ISO_8859_1).replace("\0", ""))
-                .results()
-                .map(block -> block.group(1))
-                .toList();
+    /** Returns the certificates in the DER or PEM file {@code name}; none if any is damaged. */
+    public static List<X509Certificate> parse(String name, byte[] file) throws TextEncodingException {
         try {
-            return blocks.isEmpty()
-                    ? List.of(ofDer(file))
-                    : blocks.stream().map(Certificates::decode).toList();
+            return Trust.isDer(file) ? List.of(ofDer(file)) : parse(EncodedText.decode(name, file));
+        } catch (IllegalArgumentException e) {
+            return List.of();
+        }
+    }
+
+    /** Returns the certificates in PEM text; none if any is damaged. Text and keys around the blocks are ignored. */
+    public static List<X509Certificate> parse(String pem) {
+        try {
+            return PEM.matcher(pem)
+                    .results()
+                    .map(block -> decode(block.group(1)))
+                    .toList();
         } catch (IllegalArgumentException e) {
             return List.of();
         }

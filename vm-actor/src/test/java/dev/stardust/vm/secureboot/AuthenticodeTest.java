@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chunk.manifest.Sha256;
+import dev.stardust.cluster.text.TextEncodingException;
 import dev.stardust.vm.image.TestKernel;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -142,15 +143,17 @@ class AuthenticodeTest {
                 TestSigner.run("openssl", "openssl x509 -text -addtrust codeSigning -in " + owner.certificateFile()))) {
             assertEquals(expected, parse(text), text);
         }
-        assertEquals(expected, Certificates.parse(pem.getBytes(StandardCharsets.UTF_16)));
-        assertEquals(expected, Certificates.parse(owner.certificate().getEncoded()));
+        assertEquals(expected, Certificates.parse("f", pem.getBytes(StandardCharsets.UTF_16)));
+        assertThrows(
+                TextEncodingException.class, () -> Certificates.parse("f", pem.getBytes(StandardCharsets.UTF_16LE)));
+        assertEquals(expected, Certificates.parse("f", owner.certificate().getEncoded()));
         assertEquals(2, parse(pem + pem).size());
         for (String text : List.of("", key, pem.substring(0, 300))) {
             assertEquals(List.of(), parse(text), text);
         }
     }
 
-    private static List<X509Certificate> parse(String text) {
-        return Certificates.parse(text.getBytes(StandardCharsets.UTF_8));
+    private static List<X509Certificate> parse(String text) throws TextEncodingException {
+        return Certificates.parse("f", text.getBytes(StandardCharsets.UTF_8));
     }
 }

@@ -37,7 +37,7 @@ record TestSigner(Path key, Path certificateFile) {
     }
 
     X509Certificate certificate() throws IOException {
-        return Certificates.parse(Files.readAllBytes(certificateFile)).get(0);
+        return Certificates.parse(Files.readString(certificateFile)).get(0);
     }
 
     byte[] sign(byte[] kernel) throws IOException {
@@ -47,6 +47,6 @@ record TestSigner(Path key, Path certificateFile) {
     }
 
     SignedBuild sign(String files) throws IOException, GeneralSecurityException {
-        return new SignedBuild(files, BuildSignature.sign(files, Files.readAllBytes(key)), "");
+        return new SignedBuild(files, BuildSignature.sign(files, Files.readString(key)), "");
     }
 }

@@ -5,6 +5,8 @@ import dev.stardust.chunk.http.Proxies;
 import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.cluster.security.NamedToken;
 import dev.stardust.cluster.security.Trust;
+import dev.stardust.cluster.text.EncodedText;
+import dev.stardust.cluster.text.TextEncodingException;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliContext;
 import dev.stardust.ops.cli.CliException;
@@ -194,15 +196,22 @@ public final class LoginCommand implements Callable<Integer> {
         char[] typed = console() == null
                 ? null
                 : console().readPassword(known ? "token (Enter keeps the stored one): " : "token: ");
-        String token = typed != null
-                ? new String(typed)
-                : NodeOptions.tokenIn(CliContext.current().in().readNBytes(MAX_TOKEN_BYTES));
+        String token = typed != null ? new String(typed) : tokenFromInput();
         if (token.isBlank() && !known) {
             throw new CliException(
                     CliException.USAGE,
                     "login needs a token on standard input: an administrator creates one with 'stardust token create'");
         }
         return token.isBlank() ? Contexts.read(directory.resolve("token")) : token.strip();
+    }
+
+    private static String tokenFromInput() throws IOException {
+        try {
+            return EncodedText.decode(
+                    "the token on standard input", CliContext.current().in().readNBytes(MAX_TOKEN_BYTES));
+        } catch (TextEncodingException e) {
+            throw new CliException(CliException.USAGE, e.getMessage());
+        }
     }
 
     private static String pem(List<X509Certificate> certificates) throws GeneralSecurityException {

@@ -1,5 +1,7 @@
 package dev.stardust.ops.cli.image;
 
+import dev.stardust.cluster.text.EncodedText;
+import dev.stardust.cluster.text.TextEncodingException;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.support.EachNameCommand;
@@ -98,7 +100,12 @@ public final class SecureBootCommand {
         }
 
         private static List<X509Certificate> certificates(Path file) {
-            List<X509Certificate> found = Certificates.parse(read(file));
+            List<X509Certificate> found;
+            try {
+                found = Certificates.parse(file.toString(), read(file));
+            } catch (TextEncodingException e) {
+                throw new CliException(CliException.USAGE, e.getMessage());
+            }
             if (found.isEmpty()) {
                 throw new CliException(
                         CliException.USAGE,
@@ -131,9 +138,11 @@ public final class SecureBootCommand {
                 String files = new BuildFiles(Installation.classPath()).list();
                 return new TrustEntry[] {
                     client.ask(
-                            SecureBoot.ADD_BUILD, new SecureBoot.NewBuild(files, BuildSignature.sign(files, read(key))))
+                            SecureBoot.ADD_BUILD,
+                            new SecureBoot.NewBuild(
+                                    files, BuildSignature.sign(files, EncodedText.decode("the file", read(key)))))
                 };
-            } catch (GeneralSecurityException e) {
+            } catch (GeneralSecurityException | TextEncodingException e) {
                 throw new CliException(
                         CliException.USAGE,
                         "cannot sign with " + key + ": " + e.getMessage()

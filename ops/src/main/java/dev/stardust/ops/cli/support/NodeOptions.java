@@ -2,6 +2,8 @@ package dev.stardust.ops.cli.support;
 
 import dev.stardust.chunk.http.Proxies;
 import dev.stardust.cluster.security.Trust;
+import dev.stardust.cluster.text.EncodedText;
+import dev.stardust.cluster.text.TextEncodingException;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliContext;
 import dev.stardust.ops.cli.CliException;
@@ -16,7 +18,6 @@ import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.URI;
 import java.net.UnknownHostException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -84,13 +85,6 @@ public final class NodeOptions {
                 : Optional.of(Contexts.current())
                         .filter(name -> !name.equals(Contexts.LOCAL))
                         .map(Contexts::existing);
-    }
-
-    /** Reads a token as editors and shells save it: with a byte order mark, or as UTF-16. */
-    public static String tokenIn(byte[] file) {
-        return new String(file, StandardCharsets.UTF_8)
-                .replaceAll("[\\x00\\uFEFF\\uFFFD]", "")
-                .strip();
     }
 
     /** Whether commands without options use this node and token. */
@@ -268,7 +262,9 @@ public final class NodeOptions {
 
     private static String token(Path file) {
         try {
-            return Files.exists(file) ? tokenIn(Files.readAllBytes(file)) : "";
+            return Files.exists(file) ? EncodedText.read(file).strip() : "";
+        } catch (TextEncodingException e) {
+            throw new CliException(CliException.REFUSED, "the token file " + e.getMessage());
         } catch (IOException e) {
             throw new CliException(CliException.REFUSED, "cannot read the token file " + file + ": " + e.getMessage());
         }

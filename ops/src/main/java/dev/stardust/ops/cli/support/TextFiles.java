@@ -1,15 +1,16 @@
 package dev.stardust.ops.cli.support;
 
+import dev.stardust.cluster.text.EncodedText;
+import dev.stardust.cluster.text.TextEncodingException;
 import dev.stardust.ops.cli.CliContext;
 import dev.stardust.ops.cli.CliException;
-import dev.stardust.ops.compose.EncodedText;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import picocli.CommandLine.ITypeConverter;
 
 /**
- * Reads a text file in UTF-8 or UTF-16, with or without a byte order mark.
+ * Reads a text file that an option names.
  *
  * <p>Internal: not part of the supported API.
  */
@@ -29,10 +30,12 @@ public final class TextFiles {
     public static String read(Path file) {
         try {
             return EncodedText.decode(
-                    file,
+                    file.toString(),
                     file.toString().equals("-")
                             ? CliContext.current().in().readAllBytes()
                             : Files.readAllBytes(CliContext.current().path(file.toString())));
+        } catch (TextEncodingException e) {
+            throw new CliException(CliException.USAGE, e.getMessage());
         } catch (IOException e) {
             throw new CliException(CliException.NOT_FOUND, "cannot read " + file + ": check the path");
         }

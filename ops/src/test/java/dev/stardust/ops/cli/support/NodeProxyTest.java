@@ -65,6 +65,19 @@ class NodeProxyTest {
     }
 
     @Test
+    void aTokenFileInUtf16NeedsAByteOrderMark() throws IOException {
+        Path token = Files.writeString(dir.resolve("token"), "\uFEFFsecret\r\n", StandardCharsets.UTF_16LE);
+        NodeOptions options = new NodeOptions("127.0.0.1:7700", token);
+        assertEquals("127.0.0.1:7700", options.client().address()); // Creating a client sends nothing.
+
+        Files.writeString(token, "secret", StandardCharsets.UTF_16LE);
+        assertEquals(
+                "the token file " + token
+                        + " is not UTF-8 text (it has zero bytes, like UTF-16 without a byte order mark): save it as UTF-8",
+                assertThrows(CliException.class, options::client).getMessage());
+    }
+
+    @Test
     void onlyARemoteNodeIsReachedThroughTheProxy() throws IOException {
         List<String> requests = new CopyOnWriteArrayList<>();
         HttpServer server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
