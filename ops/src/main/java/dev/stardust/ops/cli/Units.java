@@ -1,9 +1,7 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.cluster.text.Durations;
 import java.util.Locale;
-import java.util.Map;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 
 /** Formats sizes and durations for display, and parses duration options. */
 public final class Units {
@@ -39,19 +37,11 @@ public final class Units {
         return String.format(Locale.ROOT, "%.1f %s", value, units[unit]);
     }
 
-    /**
-     * Parses a duration such as {@code 90s}. {@code option} is named in the error message.
-     *
-     * <p>Internal: not part of the supported API.
-     */
+    /** Parses a duration such as {@code 90s}. {@code option} is named in the error message. */
     public static int seconds(String option, String text) {
-        Matcher time = Pattern.compile("([0-9]{1,5})([smhd])").matcher(text);
-        if (!time.matches()) {
-            throw new CliException(
-                    CliException.USAGE, option + " must be a duration like 90s, 10m or 1h, not '" + text + "'");
-        }
-        long unit = Map.of("m", 60, "h", 3600, "d", 86_400).getOrDefault(time.group(2), 1);
-        return (int) Math.min(Integer.MAX_VALUE, Integer.parseInt(time.group(1)) * unit);
+        return Durations.seconds(text)
+                .orElseThrow(() -> new CliException(
+                        CliException.USAGE, option + " must be a duration like 90s, 10m or 1h, not '" + text + "'"));
     }
 
     /**

@@ -5,8 +5,9 @@ import dev.stardust.chunk.store.SegmentDirectory;
 import dev.stardust.chunk.tier.TierLimits;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.text.Durations;
+import dev.stardust.cluster.text.Sizes;
 import dev.stardust.hypervisor.libc.HostSystem;
-import dev.stardust.vm.spec.MemorySize;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.Map;
@@ -21,7 +22,6 @@ import java.util.regex.Pattern;
  * @param saves null to keep the saves of persistent memory in the data directory
  */
 record TierSettings(Path l2, Path l3, Path saves, TierLimits limits) {
-    private static final Map<String, Integer> SECONDS = Map.of("s", 1, "m", 60, "h", 3_600, "d", 86_400);
     private static final long MAX_SIZE_MIB = 1L << 30;
 
     /** Parses {@link Settings#storage}. Throws a {@link ClusterException} for an invalid value. */
@@ -36,8 +36,8 @@ record TierSettings(Path l2, Path l3, Path saves, TierLimits limits) {
             throw invalid("--tier-watermarks", "a high and a lower percentage, like 90,75", marks);
         }
         String cold = options.getOrDefault("--tier-cold-after", "7d");
-        Matcher time = Pattern.compile("([1-9][0-9]{0,3})([smhd])").matcher(cold);
-        if (!time.matches()) {
+        int coldAfterS = Durations.seconds(cold).orElse(0);
+        if (coldAfterS == 0) {
             throw invalid("--tier-cold-after", "a duration like 30m, 12h or 7d", cold);
         }
         return new TierSettings(
@@ -50,7 +50,7 @@ record TierSettings(Path l2, Path l3, Path saves, TierLimits limits) {
                         bytes(options, "--l3-size"),
                         Integer.parseInt(percent.group(1)),
                         Integer.parseInt(percent.group(2)),
-                        Integer.parseInt(time.group(1)) * SECONDS.get(time.group(2))));
+                        coldAfterS));
     }
 
     private static Path directory(Map<String, String> options, String flag) {
@@ -71,7 +71,7 @@ record TierSettings(Path l2, Path l3, Path saves, TierLimits limits) {
         String text = options.get(flag);
         return text == null
                 ? 0
-                : MemorySize.mib(text).stream()
+                : Sizes.mib(text).stream()
                                 .filter(mib -> mib > 0 && mib <= MAX_SIZE_MIB)
                                 .findAny()
                                 .orElseThrow(() -> invalid(flag, "a size from 1MiB to 1024TiB", text))

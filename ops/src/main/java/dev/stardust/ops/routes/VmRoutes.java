@@ -2,13 +2,13 @@ package dev.stardust.ops.routes;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.text.Sizes;
 import dev.stardust.ops.api.Call;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.vm.VmService;
 import dev.stardust.vm.actor.HostActor;
-import dev.stardust.vm.spec.MemorySize;
 import java.util.concurrent.CompletionStage;
 
 /** Handles the API requests that list, inspect, start, stop and remove VMs. */
@@ -33,7 +33,7 @@ record VmRoutes(VmService vms) {
     }
 
     private static long balloonMib(String target) {
-        return MemorySize.mib(target)
+        return Sizes.mib(target)
                 .orElseThrow(() -> new ClusterException(
                         ErrorCode.USAGE, "invalid balloon size '" + target + "': use a size such as 64MiB or 1GiB"));
     }

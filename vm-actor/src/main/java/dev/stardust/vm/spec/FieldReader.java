@@ -1,6 +1,7 @@
 package dev.stardust.vm.spec;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.cluster.text.Sizes;
 import dev.stardust.vm.spec.Node.Entry;
 import dev.stardust.vm.spec.Node.Kind;
 import dev.stardust.vm.spec.Node.ListNode;
@@ -175,7 +176,7 @@ final class FieldReader {
             return otherwise;
         }
         if (node instanceof Scalar s && s.kind() != Kind.NULL) {
-            long mib = MemorySize.mib(s.text()).orElse(-1);
+            long mib = Sizes.mib(s.text()).orElse(-1);
             if (mib >= leastMib && mib <= mostMib) {
                 return (int) mib;
             }

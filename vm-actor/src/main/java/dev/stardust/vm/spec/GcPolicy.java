@@ -1,7 +1,7 @@
 package dev.stardust.vm.spec;
 
 import com.fasterxml.jackson.annotation.JsonIgnore;
-import java.time.Duration;
+import dev.stardust.cluster.text.Durations;
 import java.util.List;
 import java.util.OptionalInt;
 import java.util.regex.Pattern;
@@ -63,7 +63,7 @@ public record GcPolicy(int idleS, List<String> before, int timeoutS) {
         if (text == null) {
             return OptionalInt.empty();
         }
-        int seconds = (int) Duration.parse("PT" + text).toSeconds();
+        int seconds = Durations.seconds(text).orElseThrow();
         if (seconds < min || seconds > max) {
             in.error(field, "expected " + rule + ", got '" + text + "'");
         }

@@ -1,6 +1,6 @@
 package dev.stardust.vm.spec;
 
-import java.time.Duration;
+import dev.stardust.cluster.text.Durations;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
@@ -72,11 +72,11 @@ final class PersistentMemoryFields {
 
     private static int saveEveryS(FieldReader in) {
         String text = in.text("saveEvery", "30s", INTERVAL, INTERVAL_RULE);
-        long seconds = Duration.parse("PT" + text).toSeconds();
+        int seconds = Durations.seconds(text).orElseThrow();
         if (seconds > PersistentMemory.MAX_SAVE_INTERVAL_S) {
             in.error("saveEvery", "expected " + INTERVAL_RULE + ", got '" + text + "'");
         }
-        return (int) Math.min(seconds, PersistentMemory.MAX_SAVE_INTERVAL_S);
+        return Math.min(seconds, PersistentMemory.MAX_SAVE_INTERVAL_S);
     }
 
     /** Expands the short form {@code SIZE,KEY=VALUE,...}. */

@@ -1,5 +1,6 @@
 package dev.stardust.vm.spec;
 
+import dev.stardust.cluster.text.Durations;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -61,7 +62,7 @@ public record SnapshotPolicy(long everyS, int keepLast, int keepHourly, int keep
         return switch (text) {
             case "hourly" -> Duration.ofHours(1);
             case "daily" -> Duration.ofDays(1);
-            default -> Duration.parse((text.endsWith("d") ? "P" : "PT") + text.replace(" ", ""));
+            default -> Durations.parse(text.replace(" ", "")).orElseThrow();
         };
     }
 

@@ -3,6 +3,7 @@ package dev.stardust.vm.spec;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.manifest.Sha256;
+import dev.stardust.cluster.text.Sizes;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
@@ -121,7 +122,7 @@ public record VolumeMount(
 
     /** Returns an error message for an invalid volume size, or an empty string. */
     public static String wrongSize(String text) {
-        long mib = MemorySize.mib(text).orElse(0);
+        long mib = Sizes.mib(text).orElse(0);
         return mib >= LEAST_SIZE_MIB && mib <= MOST_SIZE_MIB
                 ? ""
                 : "a volume size must be from " + LEAST_SIZE_MIB + "MiB to " + MOST_SIZE_MIB / MIB_PER_TIB
@@ -130,7 +131,7 @@ public record VolumeMount(
 
     /** Parses a size that {@link #wrongSize} has accepted, in MiB. */
     public static int sizeMib(String text) {
-        return (int) MemorySize.mib(text).orElseThrow();
+        return (int) Sizes.mib(text).orElseThrow();
     }
 
     /** Returns a copy with another size in MiB. */

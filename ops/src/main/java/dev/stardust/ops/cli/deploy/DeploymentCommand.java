@@ -1,6 +1,7 @@
 package dev.stardust.ops.cli.deploy;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.cluster.text.Sizes;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliContext;
 import dev.stardust.ops.cli.CliException;
@@ -331,14 +332,13 @@ public final class DeploymentCommand {
         }
 
         private long mib() {
-            if (!memory.matches("0|[1-9][0-9]{0,8}[MGT]iB")) {
-                throw new CliException(
-                        CliException.USAGE, "--memory must be a size like 512MiB or 8GiB, or 0, not '" + memory + "'");
-            }
-            return memory.equals("0")
-                    ? 0
-                    : Long.parseLong(memory.replaceAll("\\D", ""))
-                            << (10 * "MGT".indexOf(memory.charAt(memory.length() - 3)));
+            // A tiny size must not be rounded to 0, which removes the limit.
+            return Sizes.mib(memory).stream()
+                    .filter(mib -> mib > 0 || memory.equals("0"))
+                    .findAny()
+                    .orElseThrow(() -> new CliException(
+                            CliException.USAGE,
+                            "--memory must be a size like 512MiB or 8GiB, or 0, not '" + memory + "'"));
         }
 
         static String words(Limits limits) {

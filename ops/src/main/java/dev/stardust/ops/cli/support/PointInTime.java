@@ -1,16 +1,13 @@
 package dev.stardust.ops.cli.support;
 
+import dev.stardust.cluster.text.Durations;
 import dev.stardust.ops.cli.CliException;
-import java.math.BigDecimal;
 import java.time.Clock;
 import java.time.DateTimeException;
 import java.time.Instant;
 import java.time.LocalDate;
 import java.time.LocalDateTime;
 import java.time.OffsetDateTime;
-import java.util.Map;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 
 /**
  * Parses a point in time in the forms that {@code docker logs --since} accepts.
@@ -18,11 +15,7 @@ import java.util.regex.Pattern;
  * <p>Internal: not part of the supported API.
  */
 public final class PointInTime {
-    private static final String NUMBER = "[0-9]{1,10}(?:\\.[0-9]{1,9})?";
-    private static final Pattern PART = Pattern.compile("(" + NUMBER + ")(ms|[smhd])");
-    private static final Pattern DURATION = Pattern.compile("(?:" + PART + "){1,5}");
-    private static final Map<String, Long> UNIT_MS =
-            Map.of("ms", 1L, "s", 1_000L, "m", 60_000L, "h", 3_600_000L, "d", 86_400_000L);
+    private static final String TIMESTAMP = "[0-9]{1,10}(?:\\.[0-9]{1,9})?";
 
     private PointInTime() {}
 
@@ -40,17 +33,11 @@ public final class PointInTime {
     }
 
     private static long parse(String text, Clock clock) {
-        if (text.matches(NUMBER)) {
-            return milliseconds(text, "s");
+        if (text.matches(TIMESTAMP)) {
+            return Durations.parse(text + "s").orElseThrow().toMillis();
         }
-        if (DURATION.matcher(text).matches()) {
-            long atMs = clock.millis();
-            for (Matcher part = PART.matcher(text); part.find(); ) {
-                atMs -= milliseconds(part.group(1), part.group(2));
-            }
-            return atMs;
-        }
-        return instant(text, clock).toEpochMilli();
+        return Durations.parse(text).map(ago -> clock.millis() - ago.toMillis()).orElseGet(() -> instant(text, clock)
+                .toEpochMilli());
     }
 
     private static Instant instant(String text, Clock clock) {
@@ -61,11 +48,5 @@ public final class PointInTime {
                 ? LocalDateTime.parse(text)
                 : LocalDate.parse(text).atStartOfDay();
         return local.atZone(clock.getZone()).toInstant();
-    }
-
-    private static long milliseconds(String number, String unit) {
-        return new BigDecimal(number)
-                .multiply(BigDecimal.valueOf(UNIT_MS.get(unit)))
-                .longValue();
     }
 }

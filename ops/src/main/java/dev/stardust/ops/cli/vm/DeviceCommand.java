@@ -1,6 +1,7 @@
 package dev.stardust.ops.cli.vm;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.cluster.text.Sizes;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.network.NetworkOption;
@@ -70,7 +71,7 @@ public final class DeviceCommand {
 
         private JsonNode newDisk() {
             Map<String, Object> fields = DiskOption.parse(disk);
-            if (fields.get("image").toString().matches("(?i)[0-9.]+ ?([kmgt]i?b?)?")) {
+            if (Sizes.mib(fields.get("image").toString()).isPresent()) {
                 fields.put("size", fields.remove("image"));
             }
             return ApiClient.JSON.valueToTree(fields);

@@ -1,4 +1,4 @@
-package dev.stardust.vm.spec;
+package dev.stardust.cluster.text;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
@@ -7,7 +7,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-class MemorySizeTest {
+class SizesTest {
     @ParameterizedTest
     @CsvSource({
         "512MiB, 512",
@@ -27,12 +27,24 @@ class MemorySizeTest {
         "100k, 0"
     })
     void parsesCommonSizeNotations(String text, long mib) {
-        assertEquals(OptionalLong.of(mib), MemorySize.mib(text));
+        assertEquals(OptionalLong.of(mib), Sizes.mib(text));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"4096, 4096", "4096.0, 4096", "7B, 7", "64KiB, 65536", ".5g, 536870912", "1.5 GB, 1610612736"})
+    void aNumberWithoutAUnitCanMeanBytes(String text, long bytes) {
+        assertEquals(OptionalLong.of(bytes), Sizes.bytes(text));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1023, 1023 B", "1536, 1.5 KiB", "1073741824, 1.0 GiB", "1125899906842624, 1024.0 TiB"})
+    void formatsInTheLargestUnit(long bytes, String text) {
+        assertEquals(text, Sizes.format(bytes));
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"", "M", "-5M", "1,5G", "512 bytes", "512B", "1e3M", "0x10M", "5M5", "9999999999999M"})
     void rejectsOtherText(String text) {
-        assertEquals(OptionalLong.empty(), MemorySize.mib(text));
+        assertEquals(OptionalLong.empty(), Sizes.mib(text));
     }
 }
