@@ -186,10 +186,10 @@ class ArchitectureTest {
 
     static final ArchRule THE_CLIENT_USES_ONLY_JACKSON = noClasses()
             .that()
-            .resideInAPackage("dev.stardust.ops.client")
+            .resideInAPackage("dev.stardust.ops.client..")
             .should()
             .dependOnClassesThat(resideOutsideOfPackages(
-                    "dev.stardust.ops.client", "java..", "javax.net..", "com.fasterxml.jackson.."));
+                    "dev.stardust.ops.client..", "java..", "javax.net..", "com.fasterxml.jackson.."));
 
     static final ArchRule THE_COMMAND_LINE_LOADS_NO_CLUSTER = noClasses()
             .that()
@@ -241,6 +241,7 @@ class ArchitectureTest {
                                     // Backups.
                                     "dev.stardust.chunk.file..",
                                     "dev.stardust.ops.cli..",
+                                    "dev.stardust.ops.client.http..",
                                     // The API's request and response types.
                                     "dev.stardust.ops.resource..",
                                     // Builds images, copies files and starts local nodes.

@@ -6,19 +6,19 @@ import dev.stardust.chunk.http.ConnectionSetupException;
 import dev.stardust.chunk.http.Proxies;
 import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.cluster.security.NamedToken;
+import dev.stardust.ops.client.http.HttpTransport;
+import dev.stardust.ops.client.http.HttpTransport.Request;
+import dev.stardust.ops.client.http.HttpTransport.Response;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Operation;
 import dev.stardust.ops.resource.PlainBytes;
 import java.io.IOException;
-import java.io.InputStream;
-import java.io.OutputStream;
 import java.net.ConnectException;
 import java.net.HttpURLConnection;
 import java.net.InetSocketAddress;
 import java.net.Socket;
 import java.net.SocketTimeoutException;
 import java.net.URI;
-import java.net.URLEncoder;
 import java.net.UnknownHostException;
 import java.nio.charset.StandardCharsets;
 import java.security.cert.CertPathBuilderException;
@@ -30,15 +30,10 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import javax.net.ssl.HttpsURLConnection;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
-import javax.net.ssl.SSLSocketFactory;
 
-/**
- * Client for a node's HTTP API. It uses {@code HttpURLConnection} because {@code java.net.http} takes 650 ms longer to
- * load.
- */
+/** Calls the operations of a node's HTTP API, for the CLI and for other nodes. */
 public final class ApiClient {
     /** Internal: not part of the supported API. */
     public static final ObjectMapper JSON = Api.JSON;
@@ -49,8 +44,6 @@ public final class ApiClient {
     /** Other codes come from caching proxies. */
     private static final Pattern WARNING = Pattern.compile("299 - \"([^\"]*)\"");
 
-    private static final int CONNECT_TIMEOUT_MS = 5_000;
-
     /** Tests raise this for nodes in a lab machine, whose clock runs slower than the command's. */
     private static final int READ_TIMEOUT_MS = Integer.getInteger("stardust.read.timeout.ms", 120_000);
 
@@ -59,16 +52,27 @@ public final class ApiClient {
 
     private final String address;
     private volatile String token;
-    private final SSLSocketFactory sockets;
+    private volatile HttpTransport transport;
     private final Proxies proxies;
     private final Consumer<String> warnings;
-    private final CliContext command = CliContext.current();
 
     private volatile Supplier<String> tokenSource = () -> token;
-    private volatile boolean verifiesName;
+    private volatile Runnable beforeRequest = () -> {};
 
     /** Set once the node has sent a binary response, which shows that it also accepts binary requests. */
     private volatile boolean takesPlain;
+
+    private record ProxyConnector(Proxies proxies) implements HttpTransport.Connector {
+        @Override
+        public HttpURLConnection connect(URI url, HttpTransport.Setup setup) throws IOException {
+            return proxies.connect(url, setup::apply);
+        }
+
+        @Override
+        public int status(URI url, HttpURLConnection http) throws IOException {
+            return proxies.status(url, http);
+        }
+    }
 
     /**
      * Creates a client without TLS.
@@ -95,7 +99,8 @@ public final class ApiClient {
     public ApiClient(String address, String token, SSLContext tls, Proxies proxies, Consumer<String> warnings) {
         this.warnings = warnings;
         this.proxies = proxies;
-        sockets = tls == null ? null : tls.getSocketFactory();
+        transport = new HttpTransport(
+                address, tls == null ? null : tls.getSocketFactory(), false, new ProxyConnector(proxies));
         this.address = address;
         this.token = token;
     }
@@ -116,7 +121,13 @@ public final class ApiClient {
      * <p>Internal: not part of the supported API.
      */
     public ApiClient verifyingName() {
-        verifiesName = true;
+        transport = new HttpTransport(address, transport.tls(), true, transport.connector());
+        return this;
+    }
+
+    /** Makes the client run {@code check} before each request. The check may block or throw. */
+    public ApiClient checkingBeforeRequests(Runnable check) {
+        beforeRequest = check;
         return this;
     }
 
@@ -234,7 +245,7 @@ public final class ApiClient {
 
     /** A path segment or query value, escaped. */
     public static String escape(String text) {
-        return URLEncoder.encode(text, StandardCharsets.UTF_8).replace("+", "%20");
+        return HttpTransport.escape(text);
     }
 
     private static byte[] bytes(Object body) {
@@ -271,33 +282,15 @@ public final class ApiClient {
     }
 
     private PlainBytes send(String method, String path, byte[] body, Map<String, String> headers) {
-        command.launcher().ifPresent(LauncherConnection::ping); // A killed or suspended command sends nothing.
+        beforeRequest.run();
         try {
-            URI url = URI.create((sockets == null ? "http://" : "https://") + address + "/v1" + path);
-            HttpURLConnection http = proxies.connect(url, request -> configure(request, method, body, headers));
-            if (body != null) {
-                try (OutputStream out = http.getOutputStream()) {
-                    out.write(body);
-                }
+            Response response = transport.send(new Request(method, path, headers, body), token, READ_TIMEOUT_MS);
+            requireNoProxyFailure(response);
+            reportWarnings(response);
+            if (response.status() >= 400) {
+                throw failure(response.status(), response.body());
             }
-            int status = proxies.status(url, http);
-            if (status > HttpURLConnection.HTTP_INTERNAL_ERROR
-                    && sockets == null
-                    && proxies.isProxied(url)
-                    && !isJson(http)) {
-                throw new CliException(
-                        CliException.REFUSED,
-                        "the proxy in HTTP_PROXY cannot reach the node at " + address + " (HTTP " + status
-                                + "). Check the node, or add " + url.getHost() + " to NO_PROXY",
-                        new IOException("HTTP " + status)); // Uploads retry failures that have such a cause.
-            }
-            reportWarnings(http);
-            if (status >= 400) {
-                throw failure(http, status);
-            }
-            try (InputStream in = http.getInputStream()) {
-                return new PlainBytes(in.readAllBytes(), http.getHeaderField(PlainBytes.HEADER));
-            }
+            return new PlainBytes(response.body(), response.header(PlainBytes.HEADER));
         } catch (ConnectException e) {
             throw new CliException(
                     CliException.REFUSED,
@@ -330,52 +323,29 @@ public final class ApiClient {
         }
     }
 
-    private void configure(HttpURLConnection http, String method, byte[] body, Map<String, String> headers)
-            throws IOException {
-        if (sockets != null && http instanceof HttpsURLConnection https) {
-            https.setSSLSocketFactory(sockets);
-            if (!verifiesName) {
-                https.setHostnameVerifier((name, session) -> true); // The cluster's CA signs only its own nodes.
-            }
+    private void requireNoProxyFailure(Response response) {
+        int status = response.status();
+        if (status <= HttpURLConnection.HTTP_INTERNAL_ERROR || transport.tls() != null || response.isJson()) {
+            return;
         }
-        http.setInstanceFollowRedirects(false); // The token is for this node only.
-        http.setConnectTimeout(CONNECT_TIMEOUT_MS);
-        http.setReadTimeout(READ_TIMEOUT_MS);
-        http.setRequestMethod(method);
-        if (!token.isEmpty()) {
-            http.setRequestProperty("Authorization", "Bearer " + token);
-        }
-        http.setRequestProperty("X-Stardust-User", escape(System.getProperty("user.name", "")));
-        headers.forEach(http::setRequestProperty);
-        if (body != null) {
-            http.setDoOutput(true);
-            http.setFixedLengthStreamingMode(body.length);
+        URI url = URI.create(transport.origin());
+        if (proxies.isProxied(url)) {
+            throw new CliException(
+                    CliException.REFUSED,
+                    "the proxy in HTTP_PROXY cannot reach the node at " + address + " (HTTP " + status
+                            + "). Check the node, or add " + url.getHost() + " to NO_PROXY",
+                    new IOException("HTTP " + status)); // Uploads retry failures that have such a cause.
         }
     }
 
     /** Reads the headers, because arrays and binary responses have no field for warnings. */
-    private void reportWarnings(HttpURLConnection http) {
-        for (int i = 0; http.getHeaderField(i) != null; i++) {
-            if ("Warning".equalsIgnoreCase(http.getHeaderFieldKey(i))) {
-                Matcher warning = WARNING.matcher(http.getHeaderField(i));
-                while (warning.find()) {
-                    warnings.accept(warning.group(1));
-                }
-            }
+    private void reportWarnings(Response response) {
+        for (String header : response.values("Warning")) {
+            WARNING.matcher(header).results().forEach(warning -> warnings.accept(warning.group(1)));
         }
     }
 
-    private static boolean isJson(HttpURLConnection http) {
-        return String.valueOf(http.getContentType()).contains("json");
-    }
-
-    private CliException failure(HttpURLConnection http, int status) throws IOException {
-        byte[] body = {};
-        try (InputStream in = http.getErrorStream()) {
-            if (in != null) {
-                body = in.readAllBytes();
-            }
-        }
+    private CliException failure(int status, byte[] body) {
         try {
             JsonNode error = JSON.readTree(body);
             if (error != null && error.hasNonNull("message")) {
@@ -400,9 +370,7 @@ public final class ApiClient {
      * <p>Internal: not part of the supported API.
      */
     public Optional<String> browserOrigin() {
-        return sockets == null || verifiesName
-                ? Optional.of((sockets == null ? "http://" : "https://") + address)
-                : Optional.empty();
+        return transport.tls() == null || transport.verifiesName() ? Optional.of(transport.origin()) : Optional.empty();
     }
 
     /**
@@ -412,11 +380,11 @@ public final class ApiClient {
      */
     public Socket connectTls() throws IOException {
         int colon = address.lastIndexOf(':');
-        Socket socket = sockets.createSocket();
+        Socket socket = transport.tls().createSocket();
         try {
             socket.connect(
                     new InetSocketAddress(address.substring(0, colon), Integer.parseInt(address.substring(colon + 1))),
-                    CONNECT_TIMEOUT_MS);
+                    HttpTransport.CONNECT_TIMEOUT_MS);
             socket.setTcpNoDelay(true);
             return socket;
         } catch (IOException e) {

@@ -15,7 +15,7 @@ final class ExecSession {
     private static final int MAX_OUTPUT_MIB = 64;
     private static final Duration KILL_TIMEOUT = Duration.ofSeconds(5);
 
-    private final Transport transport;
+    private final NodeApi api;
     private final String sessions;
     private final Deadline deadline;
     private final String id = UUID.randomUUID().toString();
@@ -25,8 +25,8 @@ final class ExecSession {
     /** The response to each request of a session. */
     record Output(byte[] data, boolean errors, int taken, boolean ended, int code, String error) {}
 
-    ExecSession(Transport transport, String vmPath, Deadline deadline) {
-        this.transport = transport;
+    ExecSession(NodeApi api, String vmPath, Deadline deadline) {
+        this.api = api;
         this.sessions = vmPath + "/sessions";
         this.deadline = deadline;
     }
@@ -112,6 +112,6 @@ final class ExecSession {
     }
 
     private Output post(String path, Object body, Deadline limit) {
-        return Transport.read(transport.send("POST", sessions + path, body, limit), Output.class);
+        return NodeApi.read(api.send("POST", sessions + path, body, limit), Output.class);
     }
 }

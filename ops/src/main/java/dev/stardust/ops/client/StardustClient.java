@@ -32,12 +32,12 @@ import java.util.function.Predicate;
 public final class StardustClient {
     private static final Duration DEFAULT_TIMEOUT = Duration.ofMinutes(10);
 
-    private final Transport transport;
+    private final NodeApi api;
     private final Duration timeout;
     private final Duration migrationTimeout;
 
-    private StardustClient(Transport transport, Duration timeout, Duration migrationTimeout) {
-        this.transport = transport;
+    private StardustClient(NodeApi api, Duration timeout, Duration migrationTimeout) {
+        this.api = api;
         this.timeout = timeout;
         this.migrationTimeout = migrationTimeout;
     }
@@ -70,7 +70,7 @@ public final class StardustClient {
      */
     public static StardustClient of(String node, Path tokenFile) {
         Path authority = tokenFile.resolveSibling("authority.pem");
-        return over(new Transport(node, read(tokenFile).strip(), Files.exists(authority) ? authority : null, false));
+        return over(new NodeApi(node, read(tokenFile).strip(), Files.exists(authority) ? authority : null, false));
     }
 
     /**
@@ -81,26 +81,26 @@ public final class StardustClient {
      *     certificate that this CA has signed is accepted, whatever its host name.
      */
     public static StardustClient of(String node, String token, Path authority) {
-        return over(new Transport(node, token.strip(), authority, authority == null));
+        return over(new NodeApi(node, token.strip(), authority, authority == null));
     }
 
-    private static StardustClient over(Transport transport) {
-        return new StardustClient(transport, DEFAULT_TIMEOUT, ChronoUnit.FOREVER.getDuration());
+    private static StardustClient over(NodeApi api) {
+        return new StardustClient(api, DEFAULT_TIMEOUT, ChronoUnit.FOREVER.getDuration());
     }
 
     /** Returns a client with this time limit for each call (default: 10 minutes, and none for {@link #migrate}). */
     public StardustClient withTimeout(Duration limit) {
-        return new StardustClient(transport, limit, limit);
+        return new StardustClient(api, limit, limit);
     }
 
     /** Deploys a deployment file, and returns its VMs once they have started. */
     public List<Vm> deploy(Path file) {
-        return vmsOf(job("/deployments", new Transport.DeploymentFile(file.toString(), read(file))));
+        return vmsOf(job("/deployments", new NodeApi.DeploymentFile(file.toString(), read(file))));
     }
 
     /** Deploys the text of a deployment file, and returns its VMs once they have started. */
     public List<Vm> deployYaml(String yaml) {
-        return vmsOf(job("/deployments", new Transport.DeploymentFile("deployment.yaml", yaml)));
+        return vmsOf(job("/deployments", new NodeApi.DeploymentFile("deployment.yaml", yaml)));
     }
 
     /** Creates and starts one VM. Its guest may still be booting: see {@link #awaitReady}. */
@@ -110,12 +110,12 @@ public final class StardustClient {
 
     /** Lists all VMs of the cluster. */
     public List<Vm> vms() {
-        return List.of(Transport.read(send("GET", "/vms", null), Vm[].class));
+        return List.of(NodeApi.read(send("GET", "/vms", null), Vm[].class));
     }
 
     /** Returns the current state of a VM. */
     public Vm vm(String name) {
-        return Transport.read(send("GET", path("vms", name), null), Vm.class);
+        return NodeApi.read(send("GET", path("vms", name), null), Vm.class);
     }
 
     /** Waits until a VM's guest agent responds and any health check passes. Fails with CONFLICT if the VM stops. */
@@ -151,13 +151,13 @@ public final class StardustClient {
         if (command.length == 0) {
             throw new StardustException(Code.USAGE, "exec needs a program to run in VM " + vm);
         }
-        return new ExecSession(transport, path("vms", vm), new Deadline(timeout, command[0] + " in VM " + vm))
+        return new ExecSession(api, path("vms", vm), new Deadline(timeout, command[0] + " in VM " + vm))
                 .run(List.of(command), input);
     }
 
     /** Saves a VM's memory, devices and disks under a new name. A running VM keeps running. */
     public Snapshot snapshot(String vm, String name) {
-        return Transport.read(job(path("vms", vm) + "/snapshots", Map.of("name", name)), Snapshot.class);
+        return NodeApi.read(job(path("vms", vm) + "/snapshots", Map.of("name", name)), Snapshot.class);
     }
 
     /** Restores a VM to one of its snapshots. Its current state is first saved as an automatic snapshot. */
@@ -179,7 +179,7 @@ public final class StardustClient {
     public Migration migrate(String vm, String host) {
         String path = path("vms", vm) + "/migrate";
         Deadline deadline = new Deadline(migrationTimeout, "POST " + path);
-        return Transport.read(transport.job("POST", path, Map.of("to", host), deadline), Migration.class);
+        return NodeApi.read(api.job("POST", path, Map.of("to", host), deadline), Migration.class);
     }
 
     /** Shuts a VM down through its guest agent, and waits until it has stopped. The VM keeps its disks. */
@@ -226,7 +226,7 @@ public final class StardustClient {
     /** Removes a deployment and its VMs, even if they are running. Its volumes remain. */
     public void removeDeployment(String deployment) {
         String path = path("deployments", deployment);
-        transport.job("DELETE", path + "?force=true", null, new Deadline(timeout, "DELETE " + path));
+        api.job("DELETE", path + "?force=true", null, new Deadline(timeout, "DELETE " + path));
     }
 
     /** Saves all VMs and volumes of a deployment at one point in time, and returns the snapshot's name, like {@code shop@1}. */
@@ -284,7 +284,7 @@ public final class StardustClient {
     private Vm await(String name, String goal, Predicate<Vm> reached) {
         Deadline deadline = new Deadline(timeout, "VM " + name + " to " + goal);
         while (true) {
-            Vm vm = Transport.read(transport.send("GET", path("vms", name), null, deadline), Vm.class);
+            Vm vm = NodeApi.read(api.send("GET", path("vms", name), null, deadline), Vm.class);
             if (reached.test(vm)) {
                 return vm;
             }
@@ -293,15 +293,15 @@ public final class StardustClient {
     }
 
     private JsonNode send(String method, String path, Object body) {
-        return transport.send(method, path, body, new Deadline(timeout, method + " " + path));
+        return api.send(method, path, body, new Deadline(timeout, method + " " + path));
     }
 
     private JsonNode job(String path, Object body) {
-        return transport.job("POST", path, body, new Deadline(timeout, "POST " + path));
+        return api.job("POST", path, body, new Deadline(timeout, "POST " + path));
     }
 
     private static List<Vm> vmsOf(JsonNode plan) {
-        return List.of(Transport.read(plan.path("vms"), Vm[].class));
+        return List.of(NodeApi.read(plan.path("vms"), Vm[].class));
     }
 
     private static Vm first(List<Vm> started) {

@@ -16,7 +16,7 @@ public final class VmConfig {
 
     /** Starts a configuration. The name has 1 to 40 characters from a-z, 0-9 and -. */
     public static VmConfig named(String name) {
-        return new VmConfig(Transport.JSON.createObjectNode().put("name", name));
+        return new VmConfig(NodeApi.JSON.createObjectNode().put("name", name));
     }
 
     /** Boots an image that the cluster already has. */
@@ -66,7 +66,7 @@ public final class VmConfig {
 
     /** Sets any field of a VM in a deployment file to a string, number, boolean, list or map. */
     public VmConfig with(String field, Object value) {
-        return new VmConfig(fields.deepCopy().set(field, Transport.JSON.valueToTree(value)));
+        return new VmConfig(fields.deepCopy().set(field, NodeApi.JSON.valueToTree(value)));
     }
 
     JsonNode json() {

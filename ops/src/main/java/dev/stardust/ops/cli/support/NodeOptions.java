@@ -147,10 +147,17 @@ public final class NodeOptions {
     }
 
     public ApiClient client() {
+        ApiClient client = newClient();
+        // A killed or suspended command sends nothing.
+        CliContext.current().launcher().ifPresent(launcher -> client.checkingBeforeRequests(launcher::ping));
+        return client;
+    }
+
+    private ApiClient newClient() {
         Optional<Path> context = context();
         if (context.isPresent()) {
             return ofContext(Contexts.read(context.get().resolve("node")), context.get())
-                    .client();
+                    .newClient();
         }
         String named = node != null ? node : defaultNode();
         boolean asked = named.startsWith(HTTPS);
