@@ -1,13 +1,10 @@
 // The actions on VMs and their snapshots.
-import { ApiError, finished, get, post, remove, type Schemas, sleep } from "../api/client";
+import { finished, get, post, remove, type Schemas } from "../api/client";
 import { hosts, type Vm, vms } from "../state/cluster";
 import { goAfter, href } from "../state/router";
 import { user } from "../state/user";
 import { cli, mib, option } from "../ui/format";
 import { type Action, type Field, noteOnCopies, silently } from "./action";
-
-/** The time that a guest gets to flush its disks, as with 'stardust stop'. */
-const GRACE_S = 10;
 
 const AT_REST = ["stopped", "ended", "failed"];
 
@@ -75,34 +72,6 @@ function startVm(vm: string): Action {
       return noteOnCopies(Object.values((await get("/vms/{vm}", { vm })).files ?? {}).join(" "));
     },
   };
-}
-
-/** Asks the guest to shut down, and then stops the VM. */
-async function shutDown(vm: string): Promise<undefined> {
-  const details = await get("/vms/{vm}", { vm });
-  const time = details.stopTimeoutS ?? GRACE_S;
-  if (!["starting", "stopped", "ended", "failed", "lost"].includes(details.state ?? "") && time > 0) {
-    const exists = async () => (await get("/overview", { vm: [vm] })).vms[0];
-    try {
-      if (details.state !== "stopping") {
-        await post("/vms/{vm}/shut-down", { vm, time });
-      }
-      const end = performance.now() + (time + GRACE_S) * 1_000;
-      const shuttingDown = ["running", "stopping", "outgoing", "unknown"];
-      while (performance.now() < end && shuttingDown.includes((await exists())?.state ?? "")) {
-        await sleep(300);
-      }
-    } catch (error) {
-      // The guest may have unwritten data, so only a guest that is known not to respond is powered off.
-      if (details.state === "unknown" || !(error instanceof ApiError && error.status === 412)) {
-        throw error;
-      }
-    }
-    if (!(await exists())) {
-      return undefined;
-    }
-  }
-  return silently(post("/vms/{vm}/stop", { vm }));
 }
 
 export function createSnapshot(vm: string): Action {
@@ -188,7 +157,7 @@ export function actionsOf(vm: Vm, isMoving: boolean): (Action | false)[] {
         title: `Stop ${name}`,
         warning: "The guest shuts down, and its memory is lost. Its disks are kept.",
         command: () => cli("stop", name),
-        run: () => shutDown(name),
+        run: () => silently(finished(post("/vms/{vm}/graceful-stop", { vm: name }))),
       },
     {
       label: "Remove",

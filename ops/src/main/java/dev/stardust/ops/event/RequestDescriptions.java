@@ -143,6 +143,7 @@ public final class RequestDescriptions {
             Map.entry(Vms.REMOVE, "remove VM %s"),
             Map.entry(Vms.START, "start VM %s"),
             Map.entry(Vms.STOP, "stop VM %s"),
+            Map.entry(Vms.GRACEFUL_STOP, "stop VM %s"),
             Map.entry(Vms.SHUT_DOWN, "shut VM %s down"),
             Map.entry(Vms.PAUSE, "pause VM %s"),
             Map.entry(Vms.UNPAUSE, "unpause VM %s"),

@@ -36,6 +36,13 @@ public final class Vms {
             act("start", "Start a VM that is not running.").withoutQuorum();
     public static final Operation<Void, Named> STOP =
             act("stop", "Stop a VM immediately, without a guest shutdown.").withoutQuorum();
+    public static final Operation<Void, Named> GRACEFUL_STOP = act(
+                    "graceful-stop",
+                    "Shut a VM down, and power it off if it takes too long. The main command gets ?time=SECONDS to exit.")
+            .withParameter(Vms.TIME, int.class)
+            .asJob()
+            .withoutQuorum()
+            .withoutGcHold();
     public static final Operation<Void, Named> SHUT_DOWN = act(
                     "shut-down",
                     "Shut a VM down through its guest agent, or else its power button. The main command gets ?time=SECONDS to exit.")
@@ -78,7 +85,7 @@ public final class Vms {
             .withoutGcHold()
             .forOperators();
 
-    /** The query parameter of {@link #SHUT_DOWN} that sets the grace period in seconds. */
+    /** The query parameter of {@link #GRACEFUL_STOP} and {@link #SHUT_DOWN} that sets the grace period in seconds. */
     public static final String TIME = "time";
 
     private Vms() {}

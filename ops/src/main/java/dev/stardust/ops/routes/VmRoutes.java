@@ -13,6 +13,9 @@ import java.util.concurrent.CompletionStage;
 
 /** Handles the API requests that list, inspect, start, stop and remove VMs. */
 record VmRoutes(VmService vms) {
+    /** Six days, because a request to a host lasts at most a week. */
+    private static final int MAX_GRACE_PERIOD_S = 6 * 24 * 3600;
+
     void addTo(Routes routes) {
         routes.on(Vms.LIST, call -> vms.list())
                 .on(Vms.GET, call -> vms.get(call.word("vm")))
@@ -20,6 +23,9 @@ record VmRoutes(VmService vms) {
                 .on(Vms.DEVICES, call -> vms.devices(call.word("vm")))
                 .on(Vms.START, call -> vms.start(call.word("vm")))
                 .on(Vms.STOP, call -> stop(call, HostActor.Verb.STOP, null))
+                .on(
+                        Vms.GRACEFUL_STOP,
+                        call -> vms.stopGracefully(call.word("vm"), gracePeriodS(call), RequestAudit.caller(call)))
                 .on(Vms.SHUT_DOWN, call -> stop(call, HostActor.Verb.SHUT_DOWN, gracePeriodS(call)))
                 .on(Vms.POWER_BUTTON, call -> stop(call, HostActor.Verb.POWER_BUTTON, null))
                 .on(Vms.PAUSE, call -> suspendOrResume(call, HostActor.Verb.PAUSE))
@@ -39,7 +45,7 @@ record VmRoutes(VmService vms) {
     }
 
     private static Integer gracePeriodS(Call<?> call) {
-        return call.all(Vms.TIME).isEmpty() ? null : (int) Math.min(call.number(Vms.TIME), Integer.MAX_VALUE);
+        return call.all(Vms.TIME).isEmpty() ? null : (int) Math.min(call.number(Vms.TIME), MAX_GRACE_PERIOD_S);
     }
 
     private CompletionStage<Named> suspendOrResume(Call<?> call, HostActor.Verb verb) {

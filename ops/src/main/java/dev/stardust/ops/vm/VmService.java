@@ -14,18 +14,22 @@ import dev.stardust.ops.resource.Vms.Vm;
 import dev.stardust.scheduler.actor.Leader;
 import dev.stardust.scheduler.actor.Remove;
 import dev.stardust.vm.actor.DeviceReports;
+import dev.stardust.vm.actor.GracefulStop;
 import dev.stardust.vm.actor.GuestRequest;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.StopCause;
 import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.actor.lifecycle.ShutDownGuest;
 import dev.stardust.vm.catalog.ArrivalEntry;
 import dev.stardust.vm.catalog.Catalog;
 import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ReadOnlyCopy;
+import dev.stardust.vm.catalog.ResolvedSpec;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.HashMap;
@@ -170,6 +174,40 @@ public record VmService(
     public CompletionStage<Named> stopVm(String vm, HostActor.Verb verb, Integer patienceS, String caller) {
         return MigrationCanceller.settle(catalog.get(), actors.get(), hostDesk.get(), vm)
                 .thenCompose(settled -> act(vm, verb, patienceS, StopCause.requestedBy(caller)));
+    }
+
+    /** Stops a VM as {@code stardust stop} does. A null {@code timeS} selects the VM's own grace period. */
+    public CompletionStage<Named> stopGracefully(String vm, Integer timeS, String caller) {
+        Supplier<CompletionStage<Named>> attempt =
+                () -> MigrationCanceller.settle(catalog.get(), actors.get(), hostDesk.get(), vm)
+                        .thenCompose(settled -> catalog.get().shown())
+                        .thenCompose(picture -> stopGracefully(picture, vm, timeS, StopCause.requestedBy(caller)));
+        // A migration may have begun just after the cancellation.
+        return attempt.get()
+                .exceptionallyCompose(
+                        failure -> Causes.of(failure) instanceof ClusterException e && e.code() == ErrorCode.CONFLICT
+                                ? attempt.get()
+                                : CompletableFuture.failedStage(failure));
+    }
+
+    /** Stops at once if there is no guest to wait for, which also cancels a start or a snapshot without delay. */
+    private CompletionStage<Named> stopGracefully(Picture picture, String vm, Integer timeS, StopCause cause) {
+        String host = picture.requireAlive(vm);
+        ResolvedSpec spec = picture.vms().get(vm).spec();
+        return hostDesk.get().find(host, vm).thenCompose(view -> {
+            boolean hasGuest = (timeS != null || ShutDownGuest.isSupported(spec))
+                    && view.filter(seen -> seen.in(VmState.STARTING, VmState.STOPPED, VmState.ENDED, VmState.FAILED))
+                            .isEmpty();
+            if (!hasGuest || GracefulStop.gracePeriod(spec, timeS).isZero()) {
+                return act(vm, HostActor.Verb.STOP, null, cause);
+            }
+            return new GracefulStop(hostDesk.get(), picture, vm, timeS, cause)
+                    .send()
+                    .thenApply(reply -> {
+                        reply.orThrow();
+                        return new Named(vm);
+                    });
+        });
     }
 
     /** Stops a VM after its command and its guest have had their time to exit. */

@@ -5,8 +5,7 @@ import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.retry.Retry;
-import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.vm.actor.GracefulStop;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.HostDesk;
 import dev.stardust.vm.actor.StopCause;
@@ -23,6 +22,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.ActorRef;
 
@@ -58,13 +58,13 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
         return new WishPlan(
                 Set.of(), List.of(), new Change<>(List.of(), List.of(), null), (catalog, hosts, progress) -> {
                     CompletionStage<Void> gone = alive
-                            ? removeFromHost(hosts, place.host(), entry)
+                            ? removeFromHost(hosts, picture, place.host(), entry)
                             : CompletableFuture.completedFuture(null);
                     return gone.thenCompose(done -> deleteEntries(catalog, place, entry));
                 });
     }
 
-    private CompletionStage<Void> removeFromHost(HostDesk hosts, String host, VmEntry entry) {
+    private CompletionStage<Void> removeFromHost(HostDesk hosts, Picture picture, String host, VmEntry entry) {
         boolean writes = entry.spec().extras().volumes().stream().anyMatch(v -> !v.readOnly())
                 || !entry.spec().extras().shares().isEmpty();
         return hosts.find(host, vm)
@@ -79,17 +79,10 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
                                         + (runs ? view.get().state() : "running")
                                         + ". Stop it first, or run 'stardust rm --force " + vm + "'");
                     }
-                    if (writes && view.filter(v -> v.in(VmState.STOPPING)).isPresent()) {
-                        Duration patience =
-                                Duration.ofSeconds(force ? 0 : entry.spec().patienceS());
-                        return awaitStop(
-                                hosts,
-                                host,
-                                RetryPolicy.POLL
-                                        .within(WRITE_LIMIT.plus(patience))
-                                        .start());
-                    }
-                    return runs && writes ? flushVolumes(hosts, host) : CompletableFuture.<Void>completedFuture(null);
+                    boolean stops = view.filter(v -> v.in(VmState.STOPPING)).isPresent();
+                    return writes && (runs || stops)
+                            ? flushVolumes(hosts, picture, entry)
+                            : CompletableFuture.<Void>completedFuture(null);
                 })
                 .thenCompose(done -> hosts.tell(
                         host,
@@ -104,23 +97,16 @@ public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> reply
                 });
     }
 
-    /** Shuts a running guest down, so that it flushes its volumes. A guest without a guest agent stops immediately. */
-    private CompletionStage<Void> flushVolumes(HostDesk hosts, String host) {
-        Retry retry = RetryPolicy.POLL.within(WRITE_LIMIT).start();
-        return hosts.tell(
-                        host,
-                        vm,
-                        WRITE_LIMIT,
-                        told -> new HostActor.Act(vm, HostActor.Verb.SHUT_DOWN, GRACE_PERIOD_S, REMOVAL, told))
-                .thenCompose(asked -> awaitStop(hosts, host, retry));
-    }
-
-    private CompletionStage<Void> awaitStop(HostDesk hosts, String host, Retry retry) {
-        return retry.repeatUntil(
-                        view -> view.filter(v -> v.in(VmState.RUNNING, VmState.STOPPING))
-                                .isEmpty(),
-                        () -> hosts.find(host, vm))
-                .thenApply(last -> null);
+    /** Shuts the guest down, so that it flushes its volumes. The removal continues if that fails or takes too long. */
+    private CompletionStage<Void> flushVolumes(HostDesk hosts, Picture picture, VmEntry entry) {
+        // A guest without the agent needs its whole grace period for the flush.
+        Integer timeS = force && entry.spec().linux() != null ? GRACE_PERIOD_S : null;
+        Duration limit = WRITE_LIMIT.plusSeconds(force ? 0 : entry.spec().patienceS());
+        return new GracefulStop(hosts, picture, vm, timeS, REMOVAL)
+                .send()
+                .toCompletableFuture()
+                .orTimeout(limit.toMillis(), TimeUnit.MILLISECONDS)
+                .handle((reply, failure) -> null);
     }
 
     private CompletionStage<Void> deleteEntries(Catalog catalog, Placement place, VmEntry entry) {

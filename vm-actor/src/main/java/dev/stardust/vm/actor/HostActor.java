@@ -59,7 +59,10 @@ public abstract class HostActor extends AbstractBehavior<HostActor.Command> {
     public enum Verb {
         /** Stops the VM immediately. */
         STOP,
-        /** Stops the VM gracefully: a guest with an agent gets time to flush its disks. */
+        /**
+         * Stops the VM gracefully: asks the guest to shut down, and powers the VM off when the guest's time has passed.
+         * The reply follows when the VM has stopped.
+         */
         END,
         START,
         REMOVE,

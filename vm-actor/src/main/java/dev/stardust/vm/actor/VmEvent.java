@@ -21,8 +21,12 @@ public sealed interface VmEvent {
     /** An immediate stop was requested. */
     record StopRequested() implements VmEvent {}
 
-    /** A graceful stop was requested: a guest with an agent may flush its disks. */
-    record EndRequested() implements VmEvent {}
+    /**
+     * A graceful stop was requested.
+     *
+     * @param timeS the grace period in seconds, or null for the VM's own setting
+     */
+    record EndRequested(Integer timeS) implements VmEvent {}
 
     /** The machine has stopped as requested. */
     record Stopped() implements VmEvent {}

@@ -128,6 +128,9 @@ public record HostEntry(
     /** Adds the settings and records with which the defaults of 0.5 prevent the loss and the leak of data. */
     public static final int SAFE_DEFAULTS_LEVEL = 25;
 
+    /** Adds the grace period that a request chooses for a graceful stop. */
+    public static final int GRACEFUL_STOP_LEVEL = SAFE_DEFAULTS_LEVEL;
+
     /** The most volumes and host directories of a VM below {@link #SERVICES_LEVEL}. */
     private static final int FORMER_MOUNTS = 8;
 

@@ -233,7 +233,7 @@ final class BoundVolumes {
             JsonNode there = client.get("/vms/" + ApiClient.escape(vm));
             if (!Set.of("stopped", "ended", "failed")
                     .contains(there.path("state").asText())) {
-                LifecycleCommands.stop(client, vm, there);
+                LifecycleCommands.stop(client, vm);
             }
         }
         if (missing().stream().anyMatch(name -> all().get(name).isFile())) {

@@ -1,9 +1,9 @@
 package dev.stardust.ops.cli.vm;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.cli.LegacyTexts;
 import dev.stardust.ops.cli.support.NameLoop;
 import dev.stardust.ops.cli.support.NodeOptions;
@@ -11,7 +11,6 @@ import dev.stardust.ops.cli.support.StoppedStates;
 import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Vms;
 import java.util.List;
-import java.util.Set;
 import java.util.concurrent.Callable;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
@@ -30,9 +29,9 @@ import picocli.CommandLine.Spec;
 public final class LifecycleCommands {
     private LifecycleCommands() {}
 
-    /** Stops a VM as the command {@code stop} does. {@code there} is the VM's description. */
-    public static void stop(ApiClient client, String vm, JsonNode there) {
-        new Stop().stop(client, vm, there);
+    /** Stops a VM as the command {@code stop} does. */
+    public static void stop(ApiClient client, String vm) {
+        new Stop().stop(client, vm);
     }
 
     abstract static class OnVms implements Callable<Integer> {
@@ -66,13 +65,6 @@ public final class LifecycleCommands {
             },
             footer = {"stardust stop web", "stardust stop -t 30 web db"})
     public static class Stop extends OnVms {
-        private static final Set<String> WITHOUT_GUEST = Set.of("starting", "stopped", "ended", "failed", "lost");
-
-        private static final Set<String> SHUTTING_DOWN = Set.of("running", "stopping", "outgoing", "unknown");
-
-        /** Seconds that a guest gets after its command has exited, to stop other processes and flush its disks. */
-        private static final int SHUTDOWN_GRACE_S = 10;
-
         @Option(
                 names = {"-t", "--time", "--timeout"},
                 paramLabel = "SECONDS",
@@ -85,11 +77,11 @@ public final class LifecycleCommands {
         void apply(ApiClient client, String vm) {
             JsonNode there = client.tree(Vms.GET, null, "", vm);
             if (!there.path("remove").asBoolean()) {
-                stop(client, vm, there);
+                stop(client, vm);
                 return;
             }
             try {
-                stop(client, vm, there);
+                stop(client, vm);
                 // The cluster removes the VM too, but its name would stay taken for a few seconds.
                 client.tree(Vms.REMOVE, null, "", vm);
             } catch (CliException e) {
@@ -105,53 +97,27 @@ public final class LifecycleCommands {
                     .anyMatch(one -> one.name().equals(vm));
         }
 
-        final void stop(ApiClient client, String vm, JsonNode there) {
-            int limitS = timeS == null ? there.path("stopTimeoutS").asInt(SHUTDOWN_GRACE_S) : timeS;
-            if (limitS > 0) {
-                shutDown(client, vm, there, limitS, true);
+        final void stop(ApiClient client, String vm) {
+            if (timeS != null && timeS <= 0) {
+                client.ask(Vms.STOP, null, vm);
+            } else {
+                Jobs.await(client, startJob(client, vm), "", job -> {});
             }
-            client.ask(Vms.STOP, null, vm);
         }
 
-        /**
-         * Asks the guest to shut down, and waits for that. Fails unless the guest has had its time or is known not to
-         * respond, because its memory may hold unwritten data.
-         */
-        private void shutDown(ApiClient client, String vm, JsonNode there, int limitS, boolean mayRetry) {
-            String state = there.path("state").asText();
-            if (WITHOUT_GUEST.contains(state)) {
-                return;
-            }
-            boolean ready = there.path("ready").asBoolean();
+        /** The job reports a missing VM, so NOT_FOUND at its start means that the node lacks the route. */
+        private JsonNode startJob(ApiClient client, String vm) {
             try {
-                if (!state.equals("stopping")) {
-                    client.tree(Vms.SHUT_DOWN, null, Vms.TIME + "=" + limitS, vm);
-                }
+                return client.tree(Vms.GRACEFUL_STOP, null, timeS == null ? "" : Vms.TIME + "=" + timeS, vm);
             } catch (CliException e) {
-                boolean refused = e.exitCode() == CliException.REFUSED;
-                if (refused && !state.equals("unknown")) {
-                    if (timeS != null && !ready && state.equals("running")) {
-                        client.ask(Vms.POWER_BUTTON, null, vm);
-                        awaitEnd(client, vm, limitS);
-                    }
-                } else if (mayRetry
-                        && (refused || (e.exitCode() == CliException.CONFLICT && SHUTTING_DOWN.contains(state)))) {
-                    // The host may have just returned, or a migration may have just begun.
-                    shutDown(client, vm, client.tree(Vms.GET, null, "", vm), limitS, false);
-                } else {
-                    throw e;
-                }
-                return;
+                throw e.exitCode() != CliException.NOT_FOUND
+                        ? e
+                        : new CliException(
+                                CliException.REFUSED,
+                                "cannot stop VM " + vm + ": the node at " + client.address()
+                                        + " is older than this command. Choose an upgraded node with --node, or run 'stardust stop "
+                                        + vm + "' on that node's host");
             }
-            awaitEnd(client, vm, limitS + (ready || there.path("guestAgent").asBoolean() ? SHUTDOWN_GRACE_S : 0));
-        }
-
-        private static void awaitEnd(ApiClient client, String vm, int limitS) {
-            // After its command exits, a guest is "stopping" while it flushes its disks.
-            var unused = RetryPolicy.everyMs(200)
-                    .withinSeconds(limitS)
-                    .await(() -> !SHUTTING_DOWN.contains(
-                            client.tree(Vms.GET, null, "", vm).path("state").asText()));
         }
     }
 
@@ -177,7 +143,7 @@ public final class LifecycleCommands {
         @Override
         void apply(ApiClient client, String vm) {
             new OutdatedCopies(client).report(vm);
-            stop(client, vm, client.tree(Vms.GET, null, "", vm));
+            stop(client, vm);
             try {
                 client.ask(Vms.START, null, vm);
             } catch (CliException e) {

@@ -118,30 +118,38 @@ class ScriptedNodeTest {
     }
 
     @Test
-    void stopAsksTheGuestAndWaitsForItAlthoughItsStateIsUnknown() throws IOException {
-        String unknown = "200 {'name': 'web', 'state': 'unknown'}";
-        String done = "200 {'name': 'web'}";
-        CliRun run = run("stop web", unknown, done, unknown, "200 {'name': 'web', 'state': 'stopped'}", done);
+    void stopWaitsForTheNodesJob() throws IOException {
+        CliRun run = run(
+                "stop -t 30 web",
+                "200 {'name': 'web', 'state': 'unknown'}",
+                "202 {'job': '1'}",
+                "200 {'state': 'running'}",
+                "200 {'state': 'done'}");
 
         assertEquals(new CliRun(0, "web\n", ""), run);
-        assertEquals(List.of("web", "shut-down?time=10", "web", "web", "stop"), lastSegments());
+        assertEquals(List.of("web", "graceful-stop?time=30", "1?waitMs=100", "1?waitMs=100"), lastSegments());
     }
 
     @Test
-    void stopWaitsForAGuestThatIsShuttingDown() throws IOException {
-        String stopping = "200 {'name': 'web', 'state': 'stopping'}";
-        run("stop web", stopping, stopping, "200 {'name': 'web', 'state': 'stopped'}", "200 {'name': 'web'}");
+    void stopNamesTheRemedyForANodeWithoutTheRoute() throws IOException {
+        CliRun run = run(
+                "stop web",
+                "200 {'name': 'web', 'state': 'running', 'remove': true}",
+                "404 {'code': 'NOT_FOUND', 'message': 'unknown API route'}",
+                "200 [{'name': 'web'}]");
 
-        assertEquals(List.of("web", "web", "web", "stop"), lastSegments());
+        assertEquals(6, run.code());
+        assertTrue(run.err().contains("Choose an upgraded node with --node"), run::toString);
+        assertEquals(List.of("web", "graceful-stop", "vms"), lastSegments());
     }
 
     @Test
     void stopDoesNotPowerOffAGuestThatItCouldNotAsk() throws IOException {
         String unknown = "200 {'name': 'web', 'state': 'unknown'}";
-        String refused = "412 {'code': 'REFUSED', 'message': 'its node was stopped'}";
+        String refused = "200 {'state': 'failed', 'code': 'REFUSED', 'message': 'its node was stopped'}";
         String running = "200 {'name': 'web', 'state': 'running', 'ready': true}";
 
-        assertEquals(6, run("stop web", unknown, refused, unknown, refused).code());
+        assertEquals(6, run("stop web", unknown, "202 {'job': '1'}", refused).code());
         assertEquals(
                 5,
                 run("stop web", running, "504 {'code': 'TIMEOUT', 'message': 'slow'}")

@@ -56,12 +56,13 @@ final class SeveralNamesTest {
         String path = exchange.getRequestURI().getPath();
         String name = path.split("/", -1)[3];
         int status = name.equals("typo") ? 404 : name.equals("busy") || path.endsWith("/broken/start") ? 409 : 200;
-        if (path.endsWith("/shut-down")) {
+        if (path.endsWith("/graceful-stop")) {
             SHUT_DOWN.add(name);
         }
         boolean runs = name.startsWith("up") && !SHUT_DOWN.contains(name);
+        String state = path.startsWith("/v1/jobs/") ? "done" : runs ? "running" : "ended";
         String body = status == 200
-                ? "{'name': '" + name + "', 'state': '" + (runs ? "running" : "ended") + "'}"
+                ? "{'name': '" + name + "', 'job': '1', 'state': '" + state + "'}"
                 : "{'code': '" + (status == 404 ? "NOT_FOUND" : "CONFLICT") + "', 'message': 'no'}";
         byte[] bytes = body.replace('\'', '"').getBytes(StandardCharsets.UTF_8);
         exchange.getResponseHeaders().set("Content-Type", "application/json");

@@ -127,12 +127,11 @@ final class GuestTracker {
     }
 
     void shutDown(ShutDownGuest shut) {
-        ShutDownGuest.orPowerButton(guests.agents().shutDown(shut.vm(), null), shut.spec(), shut.machine())
-                .whenComplete((done, failure) -> {
-                    if (failure != null) {
-                        shut.actor().tell(new VmCommand.GracePeriodExpired(shut.life()));
-                    }
-                });
+        shut.send(guests.agents()).whenComplete((done, failure) -> {
+            if (failure != null) {
+                shut.actor().tell(new VmCommand.GracePeriodExpired(shut.life()));
+            }
+        });
     }
 
     private void applyOnceDelivered(String vm, VmEvent exit) {

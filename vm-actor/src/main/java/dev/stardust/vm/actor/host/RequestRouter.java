@@ -300,8 +300,10 @@ final class RequestRouter {
         }
         switch (m.verb()) {
             case START -> submitStart(m.vm(), reply, vm -> vm.start(reply));
-            case STOP, END ->
-                submit(m.vm(), reply, vm -> new LifecycleOperations(vm).stop(m.verb() == Verb.END, m.cause(), reply));
+            case STOP -> submit(m.vm(), reply, vm -> new LifecycleOperations(vm).kill(m.cause(), reply));
+            case END ->
+                submit(m.vm(), reply, vm -> new LifecycleOperations(vm)
+                        .stopGracefully(m.patienceS(), m.cause(), reply));
             case REMOVE -> onRemove(m, reply);
             case POWER_BUTTON, SHUT_DOWN -> submit(m.vm(), reply, vm -> new LifecycleOperations(vm).shutDown(m));
             case PAUSE ->

@@ -2,7 +2,6 @@ package dev.stardust.vm.actor.lifecycle;
 
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.ResetVm;
@@ -12,9 +11,7 @@ import dev.stardust.vm.actor.VmReply;
 import dev.stardust.vm.actor.VmState;
 import dev.stardust.vm.actor.lifecycle.SleepOperations.Need;
 import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.guest.GuestAgents;
 import dev.stardust.vm.worker.RemoteMachine;
-import java.io.IOException;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;
@@ -32,7 +29,7 @@ public record LifecycleOperations(VmContext vm) {
     private static final Duration CANCELLED_START_WAIT = Duration.ofSeconds(5);
 
     /** A guest without an agent gets a minute to react to its power button. */
-    private static final RetryPolicy POWER_OFF = RetryPolicy.POLL.withinSeconds(60);
+    private static final int MOVE_POWER_OFF_S = 60;
 
     private VmTransitions transitions() {
         return vm.transitions;
@@ -102,8 +99,22 @@ public record LifecycleOperations(VmContext vm) {
         return used.isEmpty();
     }
 
-    /** Stops the VM at once, or gives the guest time to flush its disks. */
-    public void stop(boolean graceful, StopCause cause, Consumer<VmReply> reply) {
+    /** Stops the VM at once. */
+    public void kill(StopCause cause, Consumer<VmReply> reply) {
+        stop(new VmEvent.StopRequested(), Need.NOTHING, cause, reply);
+    }
+
+    /** See {@link HostActor.Verb#END}. A null {@code timeS} selects the VM's own grace period. */
+    public void stopGracefully(Integer timeS, StopCause cause, Consumer<VmReply> reply) {
+        stop(
+                new VmEvent.EndRequested(timeS),
+                timeS != null || canShutDown() ? Need.SHUTDOWN : Need.NOTHING,
+                cause,
+                reply);
+    }
+
+    private void stop(VmEvent event, Need need, StopCause cause, Consumer<VmReply> reply) {
+        boolean graceful = event instanceof VmEvent.EndRequested;
         Consumer<VmReply> once = once(reply);
         if (vm.state() == VmState.STARTING) {
             transitions().stopAfterStart(cause);
@@ -116,37 +127,21 @@ public record LifecycleOperations(VmContext vm) {
                 });
             }
         }
-        VmEvent event = graceful ? new VmEvent.EndRequested() : new VmEvent.StopRequested();
         // The move of a stopped VM has no guest to wait for, so any stop cancels it.
         boolean moves = vm.state().rests() && vm.queue.has(OperationKind.MIGRATE_OUT::equals);
         submit(
                 Operation.instant(
                         graceful && !moves ? OperationKind.STOP : OperationKind.KILL, once, () -> transitions()
                                 .stop(event, cause, once)),
-                graceful && canShutDown() ? Need.SHUTDOWN : Need.NOTHING);
+                need);
     }
 
     /** Shuts the guest down, unless the VM is stopped already. */
     void stopForMove(StopCause cause, Consumer<VmReply> reply) {
-        RemoteMachine machine = vm.runningMachine().orElse(null);
-        if (machine != null && !hasAgent()) {
-            transitions().shutdownRequested(0, cause);
-            CompletableFuture<Void> pressed = machine.pressPowerButton().toCompletableFuture();
-            awaitPowerOff(pressed, POWER_OFF.start(), cause, reply);
-        } else if (vm.state().rests()) {
+        if (vm.state().rests()) {
             reply.accept(VmReply.done(vm.name));
         } else {
-            stop(true, cause, reply);
-        }
-    }
-
-    private void awaitPowerOff(CompletableFuture<?> pressed, Retry retry, StopCause cause, Consumer<VmReply> reply) {
-        if (vm.state() == VmState.RUNNING && !pressed.isCompletedExceptionally() && retry.failed()) {
-            vm.after(POWER_OFF.delay(), () -> awaitPowerOff(pressed, retry, cause, reply));
-        } else if (vm.state().rests() || vm.state() == VmState.GONE) {
-            reply.accept(VmReply.done(vm.name));
-        } else {
-            stop(false, cause, reply);
+            stopGracefully(vm.runningMachine().isPresent() && !hasAgent() ? MOVE_POWER_OFF_S : null, cause, reply);
         }
     }
 
@@ -182,7 +177,7 @@ public record LifecycleOperations(VmContext vm) {
     }
 
     private boolean canShutDown() {
-        return hasAgent() || ShutDownGuest.usesPowerButton(vm.spec());
+        return ShutDownGuest.isSupported(vm.spec());
     }
 
     /** Asks the guest to shut down, through its agent or its power button. The reply does not wait for the shutdown. */
@@ -208,7 +203,7 @@ public record LifecycleOperations(VmContext vm) {
         }
         if (vm.state() == VmState.SLEEPING && (button || canShutDown())) {
             // The guest cannot resume on this host.
-            stop(false, request.cause(), request.replyTo()::tell);
+            kill(request.cause(), request.replyTo()::tell);
             return;
         }
         if (button && machine == null) {
@@ -222,7 +217,11 @@ public record LifecycleOperations(VmContext vm) {
         }
         CompletionStage<Void> asked = button
                 ? machine.pressPowerButton()
-                : ShutDownGuest.orPowerButton(askAgent(request.patienceS()), vm.spec(), machine);
+                : ShutDownGuest.ask(
+                        vm.services.guests().agents(),
+                        vm.name,
+                        request.patienceS(),
+                        ShutDownGuest.usesPowerButton(vm.spec()) ? machine : null);
         asked.whenComplete((done, failure) -> {
             if (failure != null && machine != null) {
                 vm.self.tell(new VmCommand.Run(transitions()::shutdownRefused));
@@ -233,15 +232,6 @@ public record LifecycleOperations(VmContext vm) {
                                     ? VmReply.done(vm.name)
                                     : VmReply.failed(vm.name, ErrorCode.REFUSED, Causes.text(failure)));
         });
-    }
-
-    /** Refuses while the guest boots, because the request could become part of its cached boot. */
-    private CompletionStage<Void> askAgent(Integer patienceS) {
-        GuestAgents agents = vm.services.guests().agents();
-        return agents.isBooting(vm.name)
-                .thenCompose(booting -> booting
-                        ? CompletableFuture.failedStage(new IOException("no guest agent responds in VM " + vm.name))
-                        : agents.shutDown(vm.name, patienceS));
     }
 
     public void reset(ResetVm request) {

@@ -44,6 +44,10 @@ final class RestartTracker {
         answered = true;
     }
 
+    boolean hasGuestAnswered() {
+        return answered;
+    }
+
     /** Notes that the guest has powered off or reset by itself. */
     void guestEnded(ReasonCode reason) {
         reboots = answered && reason == ReasonCode.GUEST_RESET;

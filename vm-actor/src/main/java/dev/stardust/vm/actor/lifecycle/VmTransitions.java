@@ -3,6 +3,7 @@ package dev.stardust.vm.actor.lifecycle;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.vm.actor.GracefulStop;
 import dev.stardust.vm.actor.HostActor;
 import dev.stardust.vm.actor.ReasonCode;
 import dev.stardust.vm.actor.StopCause;
@@ -52,9 +53,6 @@ final class VmTransitions {
     private record Restart(SpecRequest request, Consumer<VmReply> reply) {}
 
     private static final Duration SHUTDOWN_REQUEST_TIMEOUT = Duration.ofMinutes(5);
-
-    /** How long a guest may take to flush its disks and power off. */
-    private static final Duration SHUT_DOWN_LIMIT = Duration.ofSeconds(10);
 
     private final ActorContext<VmCommand> context;
     private final VmHost host;
@@ -247,7 +245,7 @@ final class VmTransitions {
         restart = new Restart(request, reply);
         record = record.withStopCause(StopCause.RECONFIGURATION);
         apply(
-                request.stopsGracefully(record.spec()) ? new VmEvent.EndRequested() : new VmEvent.StopRequested(),
+                request.stopsGracefully(record.spec()) ? new VmEvent.EndRequested(null) : new VmEvent.StopRequested(),
                 stopped -> {});
     }
 
@@ -313,6 +311,28 @@ final class VmTransitions {
         return remark.isEmpty() ? starts.note() : remark;
     }
 
+    private void shutDownGuest(Integer timeS) {
+        parent.tell(new ShutDownGuest(record.name(), life, record.spec(), machine.current(), timeS, context.getSelf()));
+    }
+
+    private void powerOffAfter(Duration delay) {
+        context.scheduleOnce(delay, context.getSelf(), new GracePeriodExpired(life));
+    }
+
+    /**
+     * Records how the command has exited during a stop that a user requested. After the cluster's own stops, an exit code
+     * would make an interrupted job look finished.
+     */
+    private void recordExitDuringStop(VmEvent.CommandEnded ended) {
+        if (record.exitCode() == null
+                && record.stopCause() != null
+                && record.stopCause().kind() == StopCause.Kind.REQUEST
+                && !machine.isDestroyRequested()) {
+            record = record.in(state, ended.reason(), ended.reasonCode()).withExitCode(ended.code());
+            publish();
+        }
+    }
+
     void onGracePeriodExpired(GracePeriodExpired message) {
         if (state == VmState.STOPPING && !machine.isDestroyRequested() && message.life() == life) {
             destroyMachine();
@@ -340,6 +360,9 @@ final class VmTransitions {
     }
 
     void apply(VmEvent event, Consumer<VmReply> reply) {
+        if (state == VmState.STOPPING && event instanceof VmEvent.CommandEnded ended) {
+            recordExitDuringStop(ended);
+        }
         VmState next = VmLifecycle.next(state, event).orElse(null);
         if (next == null) {
             reply.accept(VmStatusMessages.refusal(record.name(), state, event));
@@ -350,7 +373,7 @@ final class VmTransitions {
         if (next != VmState.OUTGOING && !(event instanceof VmEvent.OutgoingAborted)) {
             sinceMs = System.currentTimeMillis();
         }
-        boolean wasSleeping = state == VmState.SLEEPING;
+        VmState previous = state;
         state = next;
         record = VmStatusMessages.entering(record, next, event, this::remark);
         record = next.rests() ? restarts.exited(record) : record;
@@ -365,7 +388,7 @@ final class VmTransitions {
             life++;
         }
         publish();
-        enter(event, wasSleeping, reply);
+        enter(event, previous, reply);
         if (restart != null && state.rests()) {
             Restart then = restart;
             restart = null;
@@ -383,7 +406,7 @@ final class VmTransitions {
     }
 
     /** Performs the entry actions of the new state. */
-    private void enter(VmEvent event, boolean wasSleeping, Consumer<VmReply> reply) {
+    private void enter(VmEvent event, VmState previous, Consumer<VmReply> reply) {
         switch (state) {
             case STARTING -> {
                 waiting = reply;
@@ -393,18 +416,21 @@ final class VmTransitions {
                 // A stop request for a VM that is already stopping waits together with the earlier ones.
                 Consumer<VmReply> before = waiting;
                 waiting = before.andThen(reply);
-                if (wasSleeping) {
+                if (previous == VmState.SLEEPING) {
                     // The VM's volumes stay locked until its memory can no longer be resumed.
                     applyLater(
                             machine.destroy(host.discardSleep(record.name())).thenApply(done -> new VmEvent.Stopped()));
-                } else if (event instanceof VmEvent.CommandEnded || event instanceof VmEvent.EndRequested) {
-                    parent.tell(new ShutDownGuest(
-                            record.name(), life, record.spec(), machine.current(), context.getSelf()));
-                    int patienceS = event instanceof VmEvent.EndRequested
-                            ? record.spec().patienceS()
-                            : 0;
-                    context.scheduleOnce(
-                            SHUT_DOWN_LIMIT.plusSeconds(patienceS), context.getSelf(), new GracePeriodExpired(life));
+                } else if (event instanceof VmEvent.CommandEnded) {
+                    shutDownGuest(null);
+                    powerOffAfter(GracefulStop.FLUSH_TIME);
+                } else if (event instanceof VmEvent.EndRequested request) {
+                    // The agent of a guest that is flushing its disks no longer responds, which would end the wait.
+                    if (previous != VmState.STOPPING) {
+                        shutDownGuest(request.timeS());
+                    }
+                    boolean hasAgent = record.spec().linux() != null || restarts.hasGuestAnswered();
+                    powerOffAfter(GracefulStop.gracePeriod(record.spec(), request.timeS())
+                            .plus(hasAgent ? GracefulStop.FLUSH_TIME : Duration.ZERO));
                 } else if (!machine.isDestroyRequested()) {
                     destroyMachine();
                 }

@@ -248,7 +248,7 @@ class VmActorTest {
         VmView stopping = parent.expectMessageClass(HostActor.VmChanged.class).view();
         assertEquals(VmState.STOPPING.label(), stopping.state());
         assertEquals(7, stopping.exitCode());
-        assertEquals(new ShutDownGuest("vm", 0, SPEC, null, vm), parent.receiveMessage());
+        assertEquals(new ShutDownGuest("vm", 0, SPEC, null, null, vm), parent.receiveMessage());
 
         vm.tell(new VmCommand.MachineReport(MachineStatus.Phase.ENDED, "the guest powered off", EndCause.OTHER));
         VmView stopped = parent.expectMessageClass(HostActor.VmChanged.class).view();
@@ -301,10 +301,59 @@ class VmActorTest {
     }
 
     @Test
+    void gracefulStopAsksTheGuestOnceAndKeepsTheExitCode() {
+        TestProbe<HostActor.Command> parent = kit.createTestProbe(HostActor.Command.class);
+        ActorRef<VmCommand> vm = resumed(parent, VmRecord.of("vm", SPEC, 1, VmState.RUNNING, ""));
+        vm.tell(lifecycle(it -> it.stopGracefully(300, StopCause.requestedBy("ann"), reply -> {})));
+        assertEquals(VmState.STOPPING.label(), nextView(parent).state());
+        assertEquals(new ShutDownGuest("vm", 0, SPEC, null, 300, vm), parent.receiveMessage());
+
+        vm.tell(lifecycle(it -> it.stopGracefully(300, StopCause.requestedBy("ann"), reply -> {})));
+        vm.tell(new VmCommand.Apply(new VmEvent.CommandEnded("the command exited with code 143", 143), reply -> {}));
+        vm.tell(new VmCommand.MachineReport(MachineStatus.Phase.ENDED, "the guest powered off", EndCause.OTHER));
+        VmView stopped = awaitStopped(parent);
+        assertEquals("requested by ann; the command exited with code 143", stopped.reason());
+        assertEquals(143, stopped.exitCode());
+    }
+
+    @Test
+    void stopByTheClusterRecordsNoExitCode() {
+        TestProbe<HostActor.Command> parent = kit.createTestProbe(HostActor.Command.class);
+        ActorRef<VmCommand> vm = resumed(parent, VmRecord.of("vm", SPEC, 1, VmState.RUNNING, ""));
+        vm.tell(lifecycle(it -> it.stopGracefully(null, StopCause.HOST_SHUTDOWN, reply -> {})));
+        nextView(parent);
+        parent.expectMessageClass(ShutDownGuest.class);
+
+        vm.tell(new VmCommand.Apply(new VmEvent.CommandEnded("the command exited with code 0", 0), reply -> {}));
+        vm.tell(new VmCommand.MachineReport(MachineStatus.Phase.ENDED, "the guest powered off", EndCause.OTHER));
+        assertNull(awaitStopped(parent).exitCode());
+    }
+
+    @Test
+    void guestThatIgnoresAGracefulStopIsPoweredOff() {
+        TestProbe<HostActor.Command> parent = kit.createTestProbe(HostActor.Command.class);
+        ActorRef<VmCommand> vm = resumed(parent, VmRecord.of("vm", SPEC, 1, VmState.RUNNING, ""));
+        vm.tell(lifecycle(it -> it.stopGracefully(3600, REQUESTED, reply -> {})));
+        nextView(parent);
+        parent.expectMessageClass(ShutDownGuest.class);
+
+        vm.tell(lifecycle(it -> it.stopGracefully(0, REQUESTED, reply -> {})));
+        assertNull(awaitStopped(parent).exitCode(), "the shorter grace period applies");
+    }
+
+    /** Fails if the actor sends anything but views before the VM has stopped. */
+    private static VmView awaitStopped(TestProbe<HostActor.Command> parent) {
+        return Stream.generate(() -> nextView(parent))
+                .filter(view -> view.in(VmState.STOPPED))
+                .findFirst()
+                .orElseThrow();
+    }
+
+    @Test
     void stopKeepsEarlierFailureReason() {
         TestProbe<HostActor.Command> parent = kit.createTestProbe(HostActor.Command.class);
         ActorRef<VmCommand> vm = resumed(parent, VmRecord.of("vm", SPEC, 1, VmState.FAILED, "its worker died"));
-        vm.tell(lifecycle(it -> it.stop(false, StopCause.requestedBy("ann"), reply -> {})));
+        vm.tell(lifecycle(it -> it.kill(StopCause.requestedBy("ann"), reply -> {})));
         assertEquals("its worker died", nextView(parent).reason());
     }
 
@@ -386,7 +435,7 @@ class VmActorTest {
         take(host.saves).complete(null);
         assertEquals("starting", nextView(parent).operation());
 
-        vm.tell(lifecycle(it -> it.stop(false, StopCause.requestedBy("ann"), killed::add)));
+        vm.tell(lifecycle(it -> it.kill(StopCause.requestedBy("ann"), killed::add)));
         take(host.saves).complete(null);
         assertEquals(VmState.STARTING, host.saved.state());
         assertNotNull(host.saved.stoppedIn(), "a restarted node completes the stop");
@@ -506,7 +555,7 @@ class VmActorTest {
         assertEquals(ErrorCode.CONFLICT, take(replies).code());
         assertTrue(cancels.isEmpty());
 
-        vm.tell(lifecycle(it -> it.stop(false, REQUESTED, replies::add)));
+        vm.tell(lifecycle(it -> it.kill(REQUESTED, replies::add)));
         take(cancels);
         assertEquals(VmState.OUTGOING.label(), nextView(parent).state(), "the migration decides when it has ended");
         HostActor.Step aborted = new HostActor.Step("vm", new VmEvent.OutgoingAborted("cancelled"), null, reply -> {});

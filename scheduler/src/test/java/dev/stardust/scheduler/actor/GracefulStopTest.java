@@ -1,0 +1,96 @@
+package dev.stardust.scheduler.actor;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import dev.stardust.cluster.membership.HostAddress;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.vm.actor.GracefulStop;
+import dev.stardust.vm.actor.HostActor;
+import dev.stardust.vm.actor.HostDesk;
+import dev.stardust.vm.actor.StopCause;
+import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.actor.VmState;
+import dev.stardust.vm.actor.VmView;
+import dev.stardust.vm.catalog.HostEntry;
+import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.spec.Boot;
+import dev.stardust.vm.spec.Cpus;
+import java.util.ArrayDeque;
+import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.CopyOnWriteArrayList;
+import org.junit.jupiter.api.Test;
+
+final class GracefulStopTest {
+    private static final int LEVEL_OF_0_4 = 24;
+    private static final VmReply DONE = VmReply.done("v");
+
+    private final List<String> requests = new CopyOnWriteArrayList<>();
+
+    /** The host gives {@code first} as its first reply, and reports the states in their order. */
+    private VmReply stop(int level, VmReply first, VmState... states) {
+        ResolvedSpec spec = ResolvedSpec.builder()
+                .name("v")
+                .memoryMib(64)
+                .cpus(Cpus.ONE)
+                .boot(Boot.TEST_GUEST)
+                .disks(List.of())
+                .build();
+        HostAddress address = HostAddress.ofPortBase("127.0.0.1", 7700);
+        Picture picture = Picture.EMPTY.with(List.of(
+                Kind.HOSTS.put("a", new HostEntry("a", address, 4096, 2, null, false, 2, true, level)),
+                Kind.ALIVE.put("a", "boot"),
+                Kind.VMS.put("v", new VmEntry(spec, "", "", "file", "command")),
+                Kind.PLACEMENTS.put("v", new Placement("a", 1))));
+        Queue<VmState> left = new ArrayDeque<>(List.of(states));
+        try (FakeHosts hosts = new FakeHosts()) {
+            HostDesk desk = new HostDesk(hosts.connect(List.of("a"), message -> {
+                if (message instanceof HostActor.Describe describe) {
+                    String state = left.remove().label();
+                    requests.add(state);
+                    VmView view = new VmView("v", state, "", 1, 0, "", 0, "", null, null);
+                    describe.replyTo().tell(new HostActor.HostReport("a", List.of(view), false));
+                } else if (message instanceof HostActor.Act act) {
+                    requests.add(act.verb() + " " + act.patienceS());
+                    act.replyTo().tell(requests.size() == 1 ? first : DONE);
+                }
+            }));
+            return new GracefulStop(desk, picture, "v", 300, StopCause.requestedBy("ann"))
+                    .send()
+                    .toCompletableFuture()
+                    .join();
+        }
+    }
+
+    @Test
+    void theHostDoesAllTheWork() {
+        assertEquals(DONE, stop(HostEntry.LEVEL, DONE));
+        assertEquals(List.of("END 300"), requests);
+    }
+
+    @Test
+    void anOlderHostPowersOffOnlyAfterTheGuestHasShutDown() {
+        assertEquals(DONE, stop(LEVEL_OF_0_4, DONE, VmState.RUNNING, VmState.STOPPING, VmState.ENDED));
+        assertEquals(List.of("SHUT_DOWN 300", "running", "stopping", "ended", "STOP 300"), requests);
+    }
+
+    @Test
+    void aGuestWithoutAnAgentOnAnOlderHostIsAwaitedOnlyWhileItStops() {
+        stop(LEVEL_OF_0_4, VmReply.failed("v", ErrorCode.REFUSED, "no agent"), VmState.RUNNING);
+        assertEquals(List.of("SHUT_DOWN 300", "running", "STOP 300"), requests);
+        requests.clear();
+        stop(LEVEL_OF_0_4, VmReply.failed("v", ErrorCode.REFUSED, "no agent"), VmState.STOPPING, VmState.STOPPED);
+        assertEquals(List.of("SHUT_DOWN 300", "stopping", "stopped", "STOP 300"), requests);
+    }
+
+    @Test
+    void anOlderHostDoesNotPowerOffAGuestThatItCouldNotAsk() {
+        VmReply migrating = VmReply.failed("v", ErrorCode.CONFLICT, "it is migrating");
+        assertEquals(migrating, stop(LEVEL_OF_0_4, migrating));
+        assertEquals(List.of("SHUT_DOWN 300"), requests);
+    }
+}
