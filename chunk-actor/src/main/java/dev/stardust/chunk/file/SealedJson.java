@@ -1,12 +1,11 @@
 package dev.stardust.chunk.file;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chunk.crypto.DataKey;
 import dev.stardust.chunk.crypto.FileKey;
 import dev.stardust.cluster.file.AtomicWrite;
+import dev.stardust.cluster.json.JsonMappers;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -25,8 +24,6 @@ import java.util.zip.CRC32C;
 public final class SealedJson {
     private static final Pattern HEAD =
             Pattern.compile("([a-z-]{1,40}) ([0-9]{1,9}) crc32c=([0-9a-f]{8}) bytes=([0-9]{1,9})");
-    private static final ObjectMapper JSON =
-            new ObjectMapper().disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES);
 
     private static final int ENCRYPTED_AT = 1 + FileKey.BYTES;
 
@@ -35,7 +32,7 @@ public final class SealedJson {
     /** Preloads the classes that serialize values of this type, which takes 40 ms the first time. */
     public static void warmUp(Object value) {
         try {
-            JSON.readValue(JSON.writeValueAsBytes(value), value.getClass());
+            JsonMappers.LENIENT.readValue(JsonMappers.LENIENT.writeValueAsBytes(value), value.getClass());
         } catch (IOException e) {
             throw new IllegalArgumentException("cannot convert this value to JSON and back: " + value, e);
         }
@@ -43,7 +40,7 @@ public final class SealedJson {
 
     /** Writes {@code value} to {@code file}; durable when it returns. */
     public static void write(Path file, String kind, int version, Object value) throws IOException {
-        writeBody(file, kind, version, JSON.writeValueAsBytes(value));
+        writeBody(file, kind, version, JsonMappers.LENIENT.writeValueAsBytes(value));
     }
 
     /**
@@ -51,7 +48,7 @@ public final class SealedJson {
      * byte, a {@link FileKey} and the encrypted JSON.
      */
     public static void writeSecret(Path file, String kind, int version, Object value) throws IOException {
-        byte[] body = JSON.writeValueAsBytes(value);
+        byte[] body = JsonMappers.LENIENT.writeValueAsBytes(value);
         Optional<FileKey> key = FileKey.forNew(file);
         if (key.isPresent()) {
             ByteBuffer out = ByteBuffer.allocate(ENCRYPTED_AT + body.length + DataKey.OVERHEAD_BYTES);
@@ -131,7 +128,7 @@ public final class SealedJson {
                     file + " is damaged (its checksum is wrong): restore it from a backup or move it away");
         }
         try {
-            return JSON.readValue(plain(file, body), type);
+            return JsonMappers.LENIENT.readValue(plain(file, body), type);
         } catch (JsonProcessingException e) {
             throw new DamagedFileException(file + " is not a valid " + kind + " file: " + e.getOriginalMessage());
         }

@@ -1,8 +1,8 @@
 package dev.stardust.chunk.format;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chunk.manifest.Sha256;
+import dev.stardust.cluster.json.JsonMappers;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -15,7 +15,6 @@ import java.util.List;
  * archive, and applies its layers, lowest first. Every digest that the image provides is verified.
  */
 final class ContainerImage {
-    private static final ObjectMapper JSON = new ObjectMapper();
     private static final int MAX_LAYERS = 1000;
     private static final int HASH_BUFFER_BYTES = 64 << 10;
 
@@ -166,7 +165,8 @@ final class ContainerImage {
         }
         JsonNode image = images.get(0);
         String file = image.path("Config").asText();
-        JsonNode config = choice().of(JSON.createObjectNode().set("config", parse(file, files.json(file))))
+        JsonNode config = choice().of(
+                        JsonMappers.STRICT.createObjectNode().set("config", parse(file, files.json(file))))
                 .config();
         JsonNode digests = config.path("rootfs").path("diff_ids");
         List<Layer> layers = new ArrayList<>();
@@ -179,7 +179,7 @@ final class ContainerImage {
 
     private JsonNode parse(String file, byte[] bytes) throws BadArchiveException {
         try {
-            return JSON.readTree(bytes);
+            return JsonMappers.STRICT.readTree(bytes);
         } catch (IOException e) {
             throw new BadArchiveException(name + ", " + file + " is not valid JSON: " + e.getMessage(), e);
         }

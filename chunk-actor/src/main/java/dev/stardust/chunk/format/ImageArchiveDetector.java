@@ -1,7 +1,7 @@
 package dev.stardust.chunk.format;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.stardust.cluster.json.JsonMappers;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -19,8 +19,6 @@ final class ImageArchiveDetector {
 
     /** Docker allows 127 layers, and saves four entries for each. */
     private static final int MAX_ENTRIES = 2048;
-
-    private static final ObjectMapper JSON = new ObjectMapper();
 
     private ImageArchiveDetector() {}
 
@@ -61,8 +59,9 @@ final class ImageArchiveDetector {
 
     /** Web applications have a file of the same name. */
     private static boolean isDockerManifest(InputStream content) throws IOException {
-        JsonNode image =
-                JSON.readTree(content.readNBytes(ArchiveFiles.MAX_JSON_BYTES)).path(0);
+        JsonNode image = JsonMappers.STRICT
+                .readTree(content.readNBytes(ArchiveFiles.MAX_JSON_BYTES))
+                .path(0);
         return image.path("Config").isTextual() && image.path("Layers").isArray();
     }
 

@@ -1,6 +1,5 @@
 package dev.stardust.chunk.format;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.ObjectReader;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.FastCdc;
@@ -15,6 +14,7 @@ import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.store.ChunkReader;
 import dev.stardust.chunk.store.ChunkSink;
 import dev.stardust.chunk.volume.ManifestVolume;
+import dev.stardust.cluster.json.JsonMappers;
 import dev.stardust.hypervisor.sandbox.ToolSandbox;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -35,7 +35,7 @@ import java.util.Optional;
  * tar, and single files can be read from it.
  */
 public final class TreeImage {
-    private static final ObjectReader JSON = new ObjectMapper().readerFor(TreeEntry.class);
+    private static final ObjectReader JSON = JsonMappers.STRICT.readerFor(TreeEntry.class);
     private static final int WINDOW_BYTES = 1 << 18;
 
     private final Manifest manifest;

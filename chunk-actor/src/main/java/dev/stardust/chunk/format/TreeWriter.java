@@ -1,12 +1,12 @@
 package dev.stardust.chunk.format;
 
 import com.fasterxml.jackson.core.json.JsonWriteFeature;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.ObjectWriter;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.manifest.DataChunker;
+import dev.stardust.cluster.json.JsonMappers;
 import java.io.BufferedOutputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -25,7 +25,7 @@ import java.util.Map;
  * sequence of files yields the same chunks at any position, so similar trees deduplicate.
  */
 final class TreeWriter {
-    private static final ObjectWriter JSON = new ObjectMapper().writer();
+    private static final ObjectWriter JSON = JsonMappers.STRICT.writer();
     private static final int ALIGNMENT = 4096;
     private static final int WINDOW_BYTES = 1 << 18;
 

@@ -1,9 +1,9 @@
 package dev.stardust.chunk.oci;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chunk.http.ConnectionSetupException;
 import dev.stardust.chunk.http.RedirectPolicy;
+import dev.stardust.cluster.json.JsonMappers;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import java.io.IOException;
@@ -28,7 +28,6 @@ import javax.net.ssl.SSLException;
  * name from the registry's challenge.
  */
 final class Authorization {
-    private static final ObjectMapper JSON = new ObjectMapper();
     private static final Pattern WORD = Pattern.compile("([A-Za-z]+)=\"([^\"]*)\"");
     private static final Pattern TOKEN = Pattern.compile("[!-~]{1,65536}");
     private static final Pattern REPOSITORY = Pattern.compile("/v2/(.+)/(?:manifests|blobs|tags)/.*");
@@ -147,7 +146,7 @@ final class Authorization {
         if (status != HttpURLConnection.HTTP_OK) {
             throw RegistryClient.failure(source, this, status, Http.error(response), "a token from " + realm.getHost());
         }
-        JsonNode answer = JSON.readTree(Http.bytes(response));
+        JsonNode answer = JsonMappers.STRICT.readTree(Http.bytes(response));
         String token = answer.path("token").asText(answer.path("access_token").asText());
         if (!TOKEN.matcher(token).matches()) {
             throw new IOException(realm.getHost() + " returned no valid access token for " + source);

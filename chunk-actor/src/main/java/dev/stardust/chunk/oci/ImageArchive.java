@@ -1,8 +1,8 @@
 package dev.stardust.chunk.oci;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chunk.format.LayeredDisk;
+import dev.stardust.cluster.json.JsonMappers;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -15,7 +15,6 @@ import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
 
 /** Exports an ext4 or layered image as a container image archive in the format of {@code docker save}. */
 public final class ImageArchive {
-    private static final ObjectMapper JSON = new ObjectMapper();
     private static final String LAYER = "layer.tar";
 
     private ImageArchive() {}
@@ -42,8 +41,8 @@ public final class ImageArchive {
                 .mapToObj(i -> i == 0 ? LAYER : i + "-" + LAYER)
                 .toList();
         String config = Blob.of(image.config()).hex() + ".json";
-        byte[] manifest =
-                JSON.writeValueAsBytes(List.of(Map.of("Config", config, "RepoTags", List.of(name), "Layers", layers)));
+        byte[] manifest = JsonMappers.STRICT.writeValueAsBytes(
+                List.of(Map.of("Config", config, "RepoTags", List.of(name), "Layers", layers)));
         try (TarArchiveOutputStream tar =
                 new TarArchiveOutputStream(new BufferedOutputStream(Files.newOutputStream(file)))) {
             tar.setBigNumberMode(TarArchiveOutputStream.BIGNUMBER_POSIX);

@@ -1,10 +1,10 @@
 package dev.stardust.chunk.oci;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.chunk.format.LayeredDisk;
 import dev.stardust.chunk.http.HttpAccess;
+import dev.stardust.cluster.json.JsonMappers;
 import java.io.IOException;
 import java.net.HttpURLConnection;
 import java.nio.file.Files;
@@ -15,7 +15,6 @@ import java.util.Map;
 
 /** Pushes an image to an image registry. An ext4 image becomes an OCI image with one layer. */
 public final class ImagePush {
-    private static final ObjectMapper JSON = new ObjectMapper();
     private static final String MANIFEST = "application/vnd.oci.image.manifest.v1+json";
 
     private final Path folder;
@@ -60,7 +59,8 @@ public final class ImagePush {
         }
         Blob config = Blob.of(image.config());
         sent += send(registry, config, Files.write(folder.resolve("config.json"), image.config()));
-        byte[] manifest = JSON.writeValueAsBytes(JSON.createObjectNode()
+        byte[] manifest = JsonMappers.STRICT.writeValueAsBytes(JsonMappers.STRICT
+                .createObjectNode()
                 .put("schemaVersion", 2)
                 .put("mediaType", MANIFEST)
                 .putPOJO("config", descriptor("application/vnd.oci.image.config.v1+json", config))
@@ -88,7 +88,8 @@ public final class ImagePush {
     }
 
     private static ObjectNode descriptor(String type, Blob blob) {
-        return JSON.createObjectNode()
+        return JsonMappers.STRICT
+                .createObjectNode()
                 .put("mediaType", type)
                 .put("digest", blob.digest())
                 .put("size", blob.size());

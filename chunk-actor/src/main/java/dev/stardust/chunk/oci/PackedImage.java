@@ -1,13 +1,13 @@
 package dev.stardust.chunk.oci;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.chunk.format.ExtFiles;
 import dev.stardust.chunk.format.LayerTable;
 import dev.stardust.chunk.format.LayeredDisk;
 import dev.stardust.chunk.manifest.Sha256;
+import dev.stardust.cluster.json.JsonMappers;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -26,7 +26,6 @@ import java.util.zip.GZIPOutputStream;
  * @param config the image's configuration
  */
 record PackedImage(List<Layer> layers, byte[] config) {
-    private static final ObjectMapper JSON = new ObjectMapper();
     private static final String EMPTY_LAYER = "empty_layer";
     private static final int BUFFER_BYTES = 1 << 16;
 
@@ -51,7 +50,10 @@ record PackedImage(List<Layer> layers, byte[] config) {
     }
 
     private static PackedImage of(List<Layer> layers, JsonNode run) throws IOException {
-        ObjectNode config = JSON.createObjectNode().put("architecture", "amd64").put("os", "linux");
+        ObjectNode config = JsonMappers.STRICT
+                .createObjectNode()
+                .put("architecture", "amd64")
+                .put("os", "linux");
         if (run instanceof ObjectNode whole && whole.has("config")) {
             config.setAll(whole.deepCopy());
         } else {
@@ -63,7 +65,7 @@ record PackedImage(List<Layer> layers, byte[] config) {
         layers.stream()
                 .map(Layer::diffId)
                 .forEach(config.putObject("rootfs").put("type", "layers").putArray("diff_ids")::add);
-        return new PackedImage(layers, JSON.writeValueAsBytes(config));
+        return new PackedImage(layers, JsonMappers.STRICT.writeValueAsBytes(config));
     }
 
     /**

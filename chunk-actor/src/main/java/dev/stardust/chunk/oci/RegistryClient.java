@@ -1,12 +1,12 @@
 package dev.stardust.chunk.oci;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chunk.format.BadArchiveException;
 import dev.stardust.chunk.http.ConnectionSetupException;
 import dev.stardust.chunk.http.HttpAccess;
 import dev.stardust.chunk.http.RangeException;
 import dev.stardust.chunk.http.RangeReader;
 import dev.stardust.chunk.store.FreeSpaceReserve;
+import dev.stardust.cluster.json.JsonMappers;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.retry.Retry;
@@ -43,7 +43,6 @@ import javax.net.ssl.SSLException;
  * resumed downloads. Thread safe.
  */
 final class RegistryClient {
-    private static final ObjectMapper JSON = new ObjectMapper();
     private static final int MAX_REDIRECTS = 5;
     private static final RetryPolicy REQUESTS =
             RetryPolicy.everyMs(2_000).doublingTo(Duration.ofSeconds(8)).attempts(4);
@@ -268,8 +267,12 @@ final class RegistryClient {
     /** Returns the first error message of a registry's response, in parentheses, or an empty string. */
     private static String errorDetail(String body) {
         try {
-            String message =
-                    JSON.readTree(body).path("errors").path(0).path("message").asText();
+            String message = JsonMappers.STRICT
+                    .readTree(body)
+                    .path("errors")
+                    .path(0)
+                    .path("message")
+                    .asText();
             return message.isEmpty() ? "" : " (" + Reference.printable(message) + ")";
         } catch (IOException e) {
             return "";
@@ -285,7 +288,7 @@ final class RegistryClient {
         byte[] list = find("tags/list", Map.of());
         List<String> tags = new ArrayList<>();
         if (list != null) {
-            JSON.readTree(list).path("tags").forEach(tag -> tags.add(Reference.printable(tag.asText())));
+            JsonMappers.STRICT.readTree(list).path("tags").forEach(tag -> tags.add(Reference.printable(tag.asText())));
         }
         String there = String.join(", ", tags.subList(0, Math.min(tags.size(), MAX_TAGS_SHOWN)));
         return new ClusterException(

@@ -1,7 +1,6 @@
 package dev.stardust.chunk.oci;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chunk.format.ArchiveImage;
 import dev.stardust.chunk.format.BadArchiveException;
 import dev.stardust.chunk.format.ImageChoice;
@@ -11,6 +10,7 @@ import dev.stardust.chunk.http.HttpAccess;
 import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
+import dev.stardust.cluster.json.JsonMappers;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import java.io.IOException;
@@ -28,7 +28,6 @@ import java.util.concurrent.atomic.AtomicLong;
 
 /** Pulls a container image from an image registry into a directory, as an OCI image layout. */
 public final class RemoteImage {
-    private static final ObjectMapper JSON = new ObjectMapper();
     private static final int PARALLEL_DOWNLOADS = 4;
     private static final int MAX_LAYERS = 1000;
     private static final String ACCEPTED = String.join(
@@ -145,7 +144,7 @@ public final class RemoteImage {
         Files.write(blobs.resolve(blob.hex()), bytes);
         JsonNode json;
         try {
-            json = JSON.readTree(bytes);
+            json = JsonMappers.STRICT.readTree(bytes);
         } catch (IOException e) {
             throw new BadArchiveException(
                     registries.get(0).source().host() + " does not seem to be an image registry: its response for "
@@ -197,7 +196,7 @@ public final class RemoteImage {
         fetch(cache, layers, total, progress);
         Files.write(
                 layout.resolve("index.json"),
-                JSON.writeValueAsBytes(Map.of(
+                JsonMappers.STRICT.writeValueAsBytes(Map.of(
                         "schemaVersion",
                         2,
                         "manifests",

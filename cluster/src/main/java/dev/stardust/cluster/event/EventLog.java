@@ -1,10 +1,9 @@
 package dev.stardust.cluster.event;
 
-import com.fasterxml.jackson.databind.DeserializationFeature;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.file.AtomicWrite;
+import dev.stardust.cluster.json.JsonMappers;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -24,8 +23,6 @@ public final class EventLog implements AutoCloseable {
     public static final int KEPT = 5_000;
 
     private static final Logger LOG = LoggerFactory.getLogger(EventLog.class);
-    private static final ObjectMapper JSON =
-            new ObjectMapper().disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES);
     private static final int LONGEST_TEXT = 400;
     private static final int LONGEST_NAME = 100;
     private static final long CLOSE_MS = 10_000;
@@ -67,7 +64,7 @@ public final class EventLog implements AutoCloseable {
 
     private void load(String line) {
         try {
-            Happening event = JSON.readValue(line, Happening.class);
+            Happening event = JsonMappers.LENIENT.readValue(line, Happening.class);
             if (event != null && event.name() != null && event.number() > last()) {
                 keep(event);
             }
@@ -150,7 +147,7 @@ public final class EventLog implements AutoCloseable {
                 List<Happening> all = after(0);
                 StringBuilder text = new StringBuilder();
                 for (Happening each : all) {
-                    text.append(JSON.writeValueAsString(each)).append('\n');
+                    text.append(JsonMappers.LENIENT.writeValueAsString(each)).append('\n');
                 }
                 AtomicWrite.to(file).durable().write(text.toString());
                 lines = all.size();
@@ -158,7 +155,7 @@ public final class EventLog implements AutoCloseable {
             } else if (event.number() > written) {
                 Files.writeString(
                         file,
-                        JSON.writeValueAsString(event) + "\n",
+                        JsonMappers.LENIENT.writeValueAsString(event) + "\n",
                         StandardOpenOption.CREATE,
                         StandardOpenOption.APPEND);
                 lines++;

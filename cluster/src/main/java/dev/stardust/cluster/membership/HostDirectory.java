@@ -2,8 +2,8 @@ package dev.stardust.cluster.membership;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.MissingNode;
+import dev.stardust.cluster.json.JsonMappers;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.WireVersion;
 import dev.stardust.cluster.registry.Entry;
@@ -36,7 +36,6 @@ public final class HostDirectory implements HostVerdicts {
     public static final String FORMER = "former-hosts/";
 
     private static final Logger LOG = LoggerFactory.getLogger(HostDirectory.class);
-    private static final ObjectMapper JSON = new ObjectMapper();
 
     private record Parsed(String value, Optional<HostAddress> address) {}
 
@@ -158,7 +157,7 @@ public final class HostDirectory implements HostVerdicts {
 
     private static JsonNode read(Entry entry) {
         try {
-            return JSON.readTree(entry.value());
+            return JsonMappers.STRICT.readTree(entry.value());
         } catch (JsonProcessingException e) {
             LOG.warn("cluster state key {} is not valid JSON: {}", entry.key(), e.getMessage());
             return MissingNode.getInstance();
@@ -171,7 +170,7 @@ public final class HostDirectory implements HostVerdicts {
             JsonNode address = read(entry).path("address");
             return address.isMissingNode()
                     ? Optional.empty()
-                    : Optional.of(JSON.treeToValue(address, HostAddress.class));
+                    : Optional.of(JsonMappers.STRICT.treeToValue(address, HostAddress.class));
         } catch (JsonProcessingException | IllegalArgumentException e) {
             LOG.warn("cluster state key {} has no valid address: {}", entry.key(), e.getMessage());
             return Optional.empty();

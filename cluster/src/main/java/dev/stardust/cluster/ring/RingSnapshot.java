@@ -2,9 +2,7 @@ package dev.stardust.cluster.ring;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.DeserializationFeature;
-import com.fasterxml.jackson.databind.ObjectMapper;
-import com.fasterxml.jackson.databind.json.JsonMapper;
+import dev.stardust.cluster.json.JsonMappers;
 import java.util.Collections;
 import java.util.Map;
 import java.util.SortedMap;
@@ -28,10 +26,6 @@ public record RingSnapshot(
     public static final String KEY = "ring";
 
     public static final int MAX_WEIGHT = 1_000_000;
-
-    private static final ObjectMapper JSON = JsonMapper.builder()
-            .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
-            .build();
 
     public RingSnapshot {
         if (epoch < 1) {
@@ -102,7 +96,7 @@ public record RingSnapshot(
 
     public String toJson() {
         try {
-            return JSON.writeValueAsString(this);
+            return JsonMappers.LENIENT.writeValueAsString(this);
         } catch (JsonProcessingException e) {
             throw new IllegalStateException("ring cannot be written as JSON", e);
         }
@@ -115,7 +109,7 @@ public record RingSnapshot(
      */
     public static RingSnapshot fromJson(String json) {
         try {
-            RingSnapshot ring = JSON.readValue(json, RingSnapshot.class);
+            RingSnapshot ring = JsonMappers.LENIENT.readValue(json, RingSnapshot.class);
             if (ring == null) {
                 throw new IllegalArgumentException("cluster state key " + KEY + " holds null instead of a ring");
             }

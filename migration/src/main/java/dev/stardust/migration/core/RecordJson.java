@@ -2,22 +2,21 @@ package dev.stardust.migration.core;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.cluster.json.JsonMappers;
 
 /** Reads and writes the JSON of migration records. Its errors name the key and the field. */
 final class RecordJson {
-    private static final ObjectMapper MAPPER = new ObjectMapper();
 
     private RecordJson() {}
 
     static ObjectNode object() {
-        return MAPPER.createObjectNode();
+        return JsonMappers.STRICT.createObjectNode();
     }
 
     static JsonNode parse(String key, String json) {
         try {
-            JsonNode node = MAPPER.readTree(json);
+            JsonNode node = JsonMappers.STRICT.readTree(json);
             if (!node.isObject()) {
                 throw new IllegalArgumentException(key + " is not a JSON object");
             }

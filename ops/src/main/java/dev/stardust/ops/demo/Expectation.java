@@ -1,6 +1,6 @@
 package dev.stardust.ops.demo;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.stardust.cluster.json.JsonMappers;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -38,15 +38,14 @@ public record Expectation(
         long diskCheckedBeforeMigration,
         Map<String, Long> heartbeatsBeforeNodeKill,
         Map<String, Long> heartbeatsAtNodeReturn) {
-    private static final ObjectMapper JSON = new ObjectMapper();
 
     void write(Path file) throws IOException {
-        JSON.writerWithDefaultPrettyPrinter().writeValue(file.toFile(), this);
+        JsonMappers.STRICT.writerWithDefaultPrettyPrinter().writeValue(file.toFile(), this);
     }
 
     /** Reads what {@link #write} wrote. */
     public static Expectation read(Path file) throws IOException {
-        return JSON.readValue(file.toFile(), Expectation.class);
+        return JsonMappers.STRICT.readValue(file.toFile(), Expectation.class);
     }
 
     List<String> allVms() {

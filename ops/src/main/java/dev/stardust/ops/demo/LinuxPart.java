@@ -1,8 +1,8 @@
 package dev.stardust.ops.demo;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chunk.file.TemporaryDirectory;
 import dev.stardust.chunk.file.Tool;
+import dev.stardust.cluster.json.JsonMappers;
 import dev.stardust.ops.build.BuildCache;
 import dev.stardust.ops.build.BusyboxImage;
 import dev.stardust.ops.build.CloudKernel;
@@ -23,7 +23,6 @@ final class LinuxPart implements AutoCloseable {
     /** The number of steps that {@link LinuxShow} prints. */
     static final int STEPS = 5;
 
-    private static final ObjectMapper JSON = new ObjectMapper();
     private static final long IMAGE_BYTES = 256L << 20;
     private static final int END_TIMEOUT_S = 60;
 
@@ -77,7 +76,7 @@ final class LinuxPart implements AutoCloseable {
             if (code != 0 || !Files.exists(shown)) {
                 throw new IOException("the Linux part of the demo exited with code " + code);
             }
-            return JSON.readValue(shown.toFile(), Shown.class);
+            return JsonMappers.STRICT.readValue(shown.toFile(), Shown.class);
         }
     }
 
@@ -123,7 +122,7 @@ final class LinuxPart implements AutoCloseable {
     }
 
     static void write(Path file, Shown shown) throws IOException {
-        JSON.writeValue(file.toFile(), shown);
+        JsonMappers.STRICT.writeValue(file.toFile(), shown);
     }
 
     /** Terminates the child process, which cleans up after itself. */

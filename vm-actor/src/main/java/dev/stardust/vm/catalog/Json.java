@@ -1,23 +1,18 @@
 package dev.stardust.vm.catalog;
 
-import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.stardust.cluster.json.JsonMappers;
 
 /** Serializes cluster state values as compact JSON. Unknown fields, which a newer version may add, are ignored. */
 public final class Json {
-    private static final ObjectMapper MAPPER = new ObjectMapper()
-            .disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES)
-            .setDefaultPropertyInclusion(JsonInclude.Include.NON_NULL);
 
     private Json() {}
 
     /** Serializes a record. */
     public static String write(Object value) {
         try {
-            return MAPPER.writeValueAsString(value);
+            return JsonMappers.COMPACT.writeValueAsString(value);
         } catch (JsonProcessingException e) {
             throw new IllegalStateException(e);
         }
@@ -25,13 +20,13 @@ public final class Json {
 
     /** Converts a record to a JSON tree. */
     public static JsonNode tree(Object value) {
-        return MAPPER.valueToTree(value);
+        return JsonMappers.COMPACT.valueToTree(value);
     }
 
     /** Parses a record. Throws {@link IllegalArgumentException} if the JSON does not match the type. */
     public static <T> T read(String json, Class<T> type) {
         try {
-            return MAPPER.readValue(json, type);
+            return JsonMappers.COMPACT.readValue(json, type);
         } catch (JsonProcessingException e) {
             throw new IllegalArgumentException("not a valid " + type.getSimpleName() + ": " + json, e);
         }

@@ -1,8 +1,8 @@
 package dev.stardust.vm.folder;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chunk.file.Tool;
+import dev.stardust.cluster.json.JsonMappers;
 import dev.stardust.vm.qemu.Programs;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
@@ -54,7 +54,7 @@ record Virtiofsd(Path path, String help) {
             for (Path entry : entries) {
                 JsonNode says = Files.size(entry) > MAX_ENTRY_BYTES
                         ? null
-                        : new ObjectMapper().readTree(Files.readAllBytes(entry));
+                        : JsonMappers.STRICT.readTree(Files.readAllBytes(entry));
                 if (says != null && says.path("type").asText().equals("fs")) {
                     programs.put(entry, Path.of(says.path("binary").asText()));
                 }

@@ -2,14 +2,13 @@ package dev.stardust.vm.network;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.stardust.cluster.json.JsonMappers;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
 
 /** The host's network interfaces of one type, by name, parsed from {@code ip -json -details link show}. */
 record HostLinks(Map<String, Link> byName) {
-    private static final ObjectMapper JSON = new ObjectMapper();
 
     /**
      * An interface.
@@ -21,7 +20,7 @@ record HostLinks(Map<String, Link> byName) {
     static HostLinks parse(String json) {
         Map<String, Link> links = new HashMap<>();
         try {
-            for (JsonNode link : JSON.readTree(json)) {
+            for (JsonNode link : JsonMappers.STRICT.readTree(json)) {
                 links.put(
                         link.path("ifname").asText(),
                         new Link(

@@ -2,14 +2,13 @@ package dev.stardust.vm.network;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.stardust.cluster.json.JsonMappers;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.IntStream;
 
 /** Picks a NAT subnet that does not overlap any of the host's routes. */
 final class SubnetChoice {
-    private static final ObjectMapper JSON = new ObjectMapper();
 
     /** Each holds 4,093 guests. Hosts prefer the same subnet, so that migrated guests can keep their addresses. */
     private static final List<Subnet> CANDIDATES = IntStream.range(0, 16)
@@ -36,7 +35,7 @@ final class SubnetChoice {
     private static List<Subnet> routes(String routesJson) {
         List<Subnet> routes = new ArrayList<>();
         try {
-            for (JsonNode route : JSON.readTree(routesJson)) {
+            for (JsonNode route : JsonMappers.STRICT.readTree(routesJson)) {
                 String destination = route.path("dst").asText();
                 if (!destination.equals("default")) {
                     routes.add(Subnet.parse(destination));

@@ -2,9 +2,9 @@ package dev.stardust.vm.qemu;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.cluster.json.JsonMappers;
 import dev.stardust.hypervisor.machine.MachineException;
 import java.io.BufferedInputStream;
 import java.io.ByteArrayOutputStream;
@@ -30,7 +30,6 @@ import org.slf4j.LoggerFactory;
  */
 final class Monitor implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Monitor.class);
-    private static final ObjectMapper JSON = new ObjectMapper();
     private static final int MAX_LINE_BYTES = 1 << 20;
     private static final int STACK_BYTES = 256 << 10;
 
@@ -147,7 +146,7 @@ final class Monitor implements AutoCloseable {
                     line.write(b);
                 } else {
                     if (line.size() > 1) {
-                        dispatch(JSON.readTree(line.toByteArray()));
+                        dispatch(JsonMappers.STRICT.readTree(line.toByteArray()));
                     }
                     line.reset();
                 }

@@ -4,6 +4,7 @@ import static dev.stardust.vm.process.ProcessKind.BOTH;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.stardust.cluster.json.JsonMappers;
 import dev.stardust.hypervisor.kvm.CpuFeatureSet;
 import dev.stardust.vm.network.NetworkException;
 import dev.stardust.vm.network.ProcessRunner;
@@ -52,7 +53,7 @@ public final class QemuCpu {
     static Map<String, Long> wordsOf(Accelerator accelerator, String model) throws IOException {
         String options = "-nodefaults -no-user-config -display none -S -m 16 -qmp stdio -machine " + MachineTypes.here()
                 + ",smm=off -accel " + accelerator.option() + " -cpu " + model;
-        ObjectMapper json = new ObjectMapper();
+        ObjectMapper json = JsonMappers.STRICT;
         for (String line : run(QUERY, options.split(" ")).lines().toList()) {
             JsonNode reply = json.readTree(line).path("return");
             if (reply.isArray()) {

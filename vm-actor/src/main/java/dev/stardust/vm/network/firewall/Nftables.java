@@ -2,7 +2,7 @@ package dev.stardust.vm.network.firewall;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.stardust.cluster.json.JsonMappers;
 import dev.stardust.vm.network.firewall.Rule.Verdict;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -18,7 +18,6 @@ import java.util.stream.StreamSupport;
 
 /** Parses the JSON ruleset that nft(8) prints (libnftables-json(5)). */
 final class Nftables {
-    private static final ObjectMapper JSON = new ObjectMapper();
 
     /** The table families that see IPv4 packets. */
     private static final Set<String> FAMILIES = Set.of("ip", "inet");
@@ -34,7 +33,7 @@ final class Nftables {
         Set<String> ofIptables = new HashSet<>();
         JsonNode entries;
         try {
-            entries = JSON.readTree(listed).path("nftables");
+            entries = JsonMappers.STRICT.readTree(listed).path("nftables");
         } catch (JsonProcessingException e) {
             return List.of();
         }
