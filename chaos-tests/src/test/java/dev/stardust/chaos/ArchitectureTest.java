@@ -241,7 +241,7 @@ class ArchitectureTest {
                                     // Backups.
                                     "dev.stardust.chunk.file..",
                                     "dev.stardust.ops.cli..",
-                                    "dev.stardust.ops.client.http..",
+                                    "dev.stardust.ops.apiclient..",
                                     // The API's request and response types.
                                     "dev.stardust.ops.resource..",
                                     // Builds images, copies files and starts local nodes.
@@ -256,6 +256,14 @@ class ArchitectureTest {
                                     "dev.stardust.ops.setup..",
                                     "dev.stardust.ops.demo..",
                                     "dev.stardust.ops.launch.."))));
+
+    /** The demo is a command, which drives other commands. */
+    static final ArchRule NODE_CODE_USES_NO_COMMAND_LINE = noClasses()
+            .that()
+            .resideOutsideOfPackages("dev.stardust.ops.cli..", "dev.stardust.ops.demo..", "dev.stardust.chaos..")
+            .should()
+            .dependOnClassesThat()
+            .resideInAPackage("dev.stardust.ops.cli..");
 
     static final ArchRule DELAYS_USE_THE_SHARED_TIMER = noClasses()
             .should()

@@ -11,7 +11,7 @@ import dev.stardust.chaos.bench.cluster.PlacementPart;
 import dev.stardust.chaos.report.GuestRunner;
 import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.scheduler.host.Fence;

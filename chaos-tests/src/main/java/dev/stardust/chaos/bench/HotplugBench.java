@@ -10,7 +10,7 @@ import dev.stardust.chaos.lab.LabCache;
 import dev.stardust.chaos.lab.LabLinux;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.resource.Resizes;
 import java.io.IOException;

@@ -6,7 +6,7 @@ import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
-import dev.stardust.ops.cli.Units;
+import dev.stardust.cluster.text.Sizes;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import dev.stardust.ops.resource.Memories;
@@ -141,7 +141,7 @@ final class MemoryBenchCommand implements Callable<Integer>, Need.Declared {
         report.add("memcached on "
                 + cluster.client(node).get("/vms/cache").path("hypervisor").asText() + ": all " + items
                 + " keys have their values of " + MemcachedClient.VALUE_BYTES + " bytes after " + (rounds + 1)
-                + " reboots. The last reboot wrote " + Units.bytes(shutdownBytes("cache")) + ".");
+                + " reboots. The last reboot wrote " + Sizes.format(shutdownBytes("cache")) + ".");
         row(WARM, "0.33");
         row(reboot, REBOOT_AIM);
         stardust("rm", "--force", "cache", "cold");
@@ -168,7 +168,7 @@ final class MemoryBenchCommand implements Callable<Integer>, Need.Declared {
             // The first run fills the whole region.
             mostBytes = round == 0 ? 0 : Math.max(mostBytes, shutdownBytes("counter"));
         }
-        report.add("C example: after 1% of " + mib + " MiB changed, a reboot wrote up to " + Units.bytes(mostBytes)
+        report.add("C example: after 1% of " + mib + " MiB changed, a reboot wrote up to " + Sizes.format(mostBytes)
                 + ", which is " + Timings.ratio(100.0 * mostBytes, mib << 20) + "% of the data (limit: 2%).");
         row(changed, REBOOT_AIM);
         row(empty, REBOOT_AIM);

@@ -4,7 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.lab.SharedLibraries;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.launch.Installation;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -2,7 +2,7 @@ package dev.stardust.chaos.bench;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.net.Network.Namespace;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import java.io.IOException;

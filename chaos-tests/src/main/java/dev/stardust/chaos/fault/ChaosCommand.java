@@ -9,7 +9,7 @@ import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;

@@ -3,7 +3,7 @@ package dev.stardust.chaos.fault;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.check.GuestWatch;
 import dev.stardust.chaos.check.RunningVcpu;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;

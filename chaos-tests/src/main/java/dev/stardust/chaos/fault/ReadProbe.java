@@ -3,7 +3,7 @@ package dev.stardust.chaos.fault;
 import static dev.stardust.chaos.ToolException.require;
 
 import dev.stardust.chunk.manifest.Sha256;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.LocalCluster;

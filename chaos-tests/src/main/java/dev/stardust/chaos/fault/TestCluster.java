@@ -2,7 +2,7 @@ package dev.stardust.chaos.fault;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.cluster.background.ShutdownHook;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.LocalCluster;

@@ -7,7 +7,7 @@ import dev.stardust.chaos.s3.S3Server;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -3,7 +3,7 @@ package dev.stardust.chaos.soak;
 import static dev.stardust.chaos.ToolException.require;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 

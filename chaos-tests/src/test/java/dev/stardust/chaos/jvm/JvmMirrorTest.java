@@ -10,7 +10,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.stardust.chaos.Cli;
 import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.vm.catalog.Kind;
 import dev.stardust.vm.catalog.MirrorEntry;
 import dev.stardust.vm.catalog.Picture;

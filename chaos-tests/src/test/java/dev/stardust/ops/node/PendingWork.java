@@ -1,6 +1,6 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.vm.catalog.Kind;

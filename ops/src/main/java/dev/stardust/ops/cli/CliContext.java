@@ -2,6 +2,7 @@ package dev.stardust.ops.cli;
 
 import dev.stardust.chunk.file.ProcessContext;
 import dev.stardust.chunk.format.GuestText;
+import dev.stardust.ops.apiclient.CliException;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.InputStream;

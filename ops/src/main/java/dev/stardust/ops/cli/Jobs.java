@@ -1,6 +1,8 @@
 package dev.stardust.ops.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.resource.Operation;
 import java.io.IOException;
 import java.util.concurrent.TimeUnit;

@@ -1,9 +1,9 @@
 package dev.stardust.ops.cli;
 
 import dev.stardust.cluster.text.Durations;
-import java.util.Locale;
+import dev.stardust.ops.apiclient.CliException;
 
-/** Formats sizes and durations for display, and parses duration options. */
+/** Formats durations and times for display, and parses duration options. */
 public final class Units {
     private Units() {}
 
@@ -20,21 +20,6 @@ public final class Units {
             return s / 60 + "m" + s % 60 + "s";
         }
         return s < 86_400 ? s / 3600 + "h" + s % 3600 / 60 + "m" : s / 86_400 + "d" + s % 86_400 / 3600 + "h";
-    }
-
-    /** Bytes in the largest unit that keeps them at least 1, powers of 1024. */
-    public static String bytes(long bytes) {
-        if (bytes < 1024) {
-            return bytes + " B";
-        }
-        double value = bytes;
-        String[] units = {"KiB", "MiB", "GiB", "TiB"};
-        int unit = -1;
-        while (value >= 1024 && unit < units.length - 1) {
-            value /= 1024;
-            unit++;
-        }
-        return String.format(Locale.ROOT, "%.1f %s", value, units[unit]);
     }
 
     /** Parses a duration such as {@code 90s}. {@code option} is named in the error message. */

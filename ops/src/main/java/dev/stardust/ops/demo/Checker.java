@@ -1,7 +1,7 @@
 package dev.stardust.ops.demo;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.demo.GuestLog.Heartbeat;
 import dev.stardust.ops.local.LocalNode;
 import java.io.IOException;

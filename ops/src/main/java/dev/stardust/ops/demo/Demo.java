@@ -2,10 +2,10 @@ package dev.stardust.ops.demo;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.cluster.background.ShutdownHook;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.build.DebianImage;
-import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.demo.GuestLog.Heartbeat;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import dev.stardust.ops.launch.Installation;
@@ -127,9 +127,9 @@ public final class Demo {
         steps.print(String.format(
                 Locale.ROOT,
                 "%s in %d chunks, %s stored, sha256 %s",
-                Units.bytes(imported.path("sizeBytes").asLong()),
+                Sizes.format(imported.path("sizeBytes").asLong()),
                 imported.path("chunks").asLong(),
-                Units.bytes(imported.path("storedBytes").asLong()),
+                Sizes.format(imported.path("storedBytes").asLong()),
                 imported.path("sha256").asText()));
         segmentBytesAtImport = Checker.segmentBytes(dataFolders());
 
@@ -272,7 +272,7 @@ public final class Demo {
                                 ? "final round"
                                 : "round " + r.path("round").asText(),
                         r.path("sent").asLong(),
-                        Units.bytes(r.path("bytes").asLong()),
+                        Sizes.format(r.path("bytes").asLong()),
                         r.path("zero").asLong(),
                         r.path("base").asLong(),
                         r.path("same").asLong() + r.path("unchanged").asLong(),
@@ -284,7 +284,7 @@ public final class Demo {
                 Locale.ROOT,
                 "%d ms in total, %s sent",
                 result.path("totalMs").asLong(),
-                Units.bytes(result.path("bytes").asLong())));
+                Sizes.format(result.path("bytes").asLong())));
     }
 
     private static Map<String, JsonNode> vms(ApiClient api) {

@@ -2,9 +2,9 @@ package dev.stardust.ops.demo;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.cluster.background.ShutdownHook;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.client.ExecResult;
 import dev.stardust.ops.client.StardustClient;
 import dev.stardust.ops.demo.LocalCluster.Member;
@@ -127,9 +127,9 @@ public final class LinuxShow {
                 api.post("/images", Map.of("name", "busybox", "path", image.toString(), "boot", boot)),
                 "",
                 s -> {});
-        steps.print(Units.bytes(imported.path("sizeBytes").asLong()) + " in "
+        steps.print(Sizes.format(imported.path("sizeBytes").asLong()) + " in "
                 + imported.path("chunks").asLong() + " chunks, "
-                + Units.bytes(imported.path("storedBytes").asLong()) + " stored");
+                + Sizes.format(imported.path("storedBytes").asLong()) + " stored");
     }
 
     private void deploy() throws IOException {
@@ -196,7 +196,7 @@ public final class LinuxShow {
                         move + 1,
                         to,
                         result.path("totalMs").asLong(),
-                        Units.bytes(result.path("bytes").asLong()),
+                        Sizes.format(result.path("bytes").asLong()),
                         gapsMs[move]));
             }
         }

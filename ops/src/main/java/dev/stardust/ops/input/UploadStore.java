@@ -7,7 +7,7 @@ import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.ops.cli.Units;
+import dev.stardust.cluster.text.Sizes;
 import dev.stardust.ops.member.FileWork;
 import dev.stardust.ops.resource.FileMark;
 import dev.stardust.ops.resource.Uploads;
@@ -76,7 +76,7 @@ public final class UploadStore {
             throw new ClusterException(
                     ErrorCode.USAGE,
                     "cannot import a file of " + file.dataBytes() + " bytes: the size must be from 0 to "
-                            + Units.bytes(Manifest.MAX_SIZE_BYTES));
+                            + Sizes.format(Manifest.MAX_SIZE_BYTES));
         }
         Files.createDirectories(folder.get());
         removeOld(RETENTION);
@@ -135,7 +135,7 @@ public final class UploadStore {
         if (offset > Manifest.MAX_SIZE_BYTES - data.length) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "the file is too large: a disk can have at most " + Units.bytes(Manifest.MAX_SIZE_BYTES));
+                    "the file is too large: a disk can have at most " + Sizes.format(Manifest.MAX_SIZE_BYTES));
         }
         requireSpace(data.length, target.getFileName().toString());
         try (FileChannel out = FileChannel.open(target, StandardOpenOption.WRITE)) {
@@ -172,7 +172,7 @@ public final class UploadStore {
                 throw new ClusterException(
                         ErrorCode.CONFLICT,
                         "cannot complete the upload with a size of " + sizeBytes + " bytes: the size must be from the "
-                                + out.size() + " bytes already received to " + Units.bytes(Manifest.MAX_SIZE_BYTES));
+                                + out.size() + " bytes already received to " + Sizes.format(Manifest.MAX_SIZE_BYTES));
             }
             if (sizeBytes > out.size()) {
                 out.write(ByteBuffer.wrap(new byte[1]), sizeBytes - 1);
@@ -242,7 +242,7 @@ public final class UploadStore {
             throw new ClusterException(
                     ErrorCode.REFUSED,
                     "not enough space to upload " + file + ": the node's disk at " + folder.get() + " needs "
-                            + Units.bytes(missing)
+                            + Sizes.format(missing)
                             + " more. Free some space there, or choose another node with --node");
         }
     }

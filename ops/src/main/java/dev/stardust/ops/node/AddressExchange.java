@@ -4,7 +4,7 @@ import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.protocol.ErrorDetail;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.launch.NodeAddressFile;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Named;

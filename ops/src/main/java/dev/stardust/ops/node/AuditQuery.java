@@ -4,7 +4,7 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.access.AuditLog;
 import dev.stardust.ops.api.Call;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.resource.Tokens;
 import dev.stardust.vm.catalog.Picture;
 import java.io.IOException;

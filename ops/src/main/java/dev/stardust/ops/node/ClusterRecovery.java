@@ -10,7 +10,7 @@ import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.cluster.security.JoinToken;
 import dev.stardust.cluster.security.TlsStage;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.member.FileWork;
 import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.member.Member;

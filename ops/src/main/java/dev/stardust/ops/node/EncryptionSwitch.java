@@ -15,7 +15,7 @@ import dev.stardust.cluster.security.keys.KeyEntries;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.ops.api.JobTracker;
 import dev.stardust.ops.api.Routes;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.member.FileWork;
 import dev.stardust.ops.member.IncompleteHost;
 import dev.stardust.ops.member.MasterKeySource;

@@ -10,7 +10,7 @@ import dev.stardust.cluster.security.TlsStage;
 import dev.stardust.cluster.security.Trust;
 import dev.stardust.cluster.text.TextEncodingException;
 import dev.stardust.hypervisor.libc.OwnerOnly;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.member.Settings;
 import dev.stardust.vm.catalog.CredentialsEntry;

@@ -6,8 +6,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Deployments;

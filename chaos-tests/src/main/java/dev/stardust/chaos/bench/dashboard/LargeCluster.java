@@ -12,7 +12,7 @@ import dev.stardust.cluster.registry.Txn;
 import dev.stardust.cluster.ring.RingMembership;
 import dev.stardust.cluster.ring.RingSnapshot;
 import dev.stardust.cluster.ring.Zones;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.member.Member;

@@ -3,7 +3,7 @@ package dev.stardust.chaos.bench.disks;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.bench.cluster.ThreeNodes;
 import dev.stardust.chaos.report.Report;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import java.io.IOException;

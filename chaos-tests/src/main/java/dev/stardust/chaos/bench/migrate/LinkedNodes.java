@@ -15,7 +15,7 @@ import dev.stardust.chaos.net.Network.Namespace;
 import dev.stardust.chaos.net.ShapedLink;
 import dev.stardust.cluster.security.Trust;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.demo.LocalCluster.Member;
 import dev.stardust.ops.resource.Vms.Migration;

@@ -11,8 +11,8 @@ import dev.stardust.chaos.bench.store.DiskUse;
 import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.text.Sizes;
 import dev.stardust.ops.build.CloudKernel;
-import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.demo.LocalCluster;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -120,7 +120,7 @@ public final class ClonesCommand implements Callable<Integer>, Need.Declared {
         long firstMs = longestResponseMs(() -> cluster.run("deployment snapshot shop"));
         TimeUnit.SECONDS.sleep(REST_S);
         long laterMs = longestResponseMs(() -> cluster.run("deployment snapshot shop"));
-        report.add("The database has " + Units.bytes(dataBytes) + ". The longest response of the original took "
+        report.add("The database has " + Sizes.format(dataBytes) + ". The longest response of the original took "
                 + firstMs + " ms during the first snapshot, and " + laterMs + " ms during the second.");
         inDatabase("shop", "pg_dump", "-Fc", "-Z1", "-f", "/data/dump");
         cluster.run("cp shop-db:/data/dump " + cluster.file("dump"));
@@ -146,8 +146,8 @@ public final class ClonesCommand implements Callable<Integer>, Need.Declared {
                 .add(String.format(
                         Locale.ROOT,
                         "The first clone added %s on all hosts together. A further one added at most %s, which is %.1f%% of the database.",
-                        Units.bytes(addedBytes.get(0)),
-                        Units.bytes(mostBytes),
+                        Sizes.format(addedBytes.get(0)),
+                        Sizes.format(mostBytes),
                         100.0 * mostBytes / dataBytes));
     }
 

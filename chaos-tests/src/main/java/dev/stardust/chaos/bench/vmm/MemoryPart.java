@@ -5,7 +5,7 @@ import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.bench.Microvm;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.demo.GuestLog;
 import dev.stardust.ops.demo.LocalCluster;

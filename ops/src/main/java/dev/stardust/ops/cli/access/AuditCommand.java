@@ -1,6 +1,6 @@
 package dev.stardust.ops.cli.access;
 
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.cli.CliContext;
 import dev.stardust.ops.cli.support.PointInTime;
 import dev.stardust.ops.cli.support.Printable;

@@ -1,6 +1,6 @@
 package dev.stardust.ops.cli.access;
 
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.cli.support.ResultCommand;
 import dev.stardust.ops.resource.Clusters;
 import java.io.PrintWriter;

@@ -2,9 +2,9 @@ package dev.stardust.ops.cli.access;
 
 import dev.stardust.cluster.security.Grants;
 import dev.stardust.cluster.security.NamedToken;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.support.EachNameCommand;
 import dev.stardust.ops.cli.support.ResultCommand;

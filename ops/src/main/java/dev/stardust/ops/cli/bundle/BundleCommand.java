@@ -1,10 +1,10 @@
 package dev.stardust.ops.cli.bundle;
 
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.ByteProgress;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.DataFolder;
-import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.resource.Bundles;
 import dev.stardust.vm.bundle.BundleContents;
@@ -110,7 +110,7 @@ public final class BundleCommand {
                         + new BundleDeclarations(Bundles.Declared.of(packed), List.of(), List.of())
                                 .command(List.of(file())));
             }
-            out.println("chunks      " + contents.count() + ", " + Units.bytes(contents.rawBytes()) + " unpacked");
+            out.println("chunks      " + contents.count() + ", " + Sizes.format(contents.rawBytes()) + " unpacked");
             out.println("encrypted   " + (bundle.isEncrypted() ? "yes" : "no"));
             out.println("signed by   " + words(bundle, signer));
             out.println("root        " + bundle.root());

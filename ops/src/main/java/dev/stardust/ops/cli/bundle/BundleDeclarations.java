@@ -1,6 +1,6 @@
 package dev.stardust.ops.cli.bundle;
 
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.resource.Bundles;
 import dev.stardust.ops.setup.ShellText;

@@ -2,9 +2,9 @@ package dev.stardust.ops.cli.bundle;
 
 import dev.stardust.chunk.http.HttpAccess;
 import dev.stardust.cluster.security.KeyEnvelope;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.DataFolder;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.cli.support.Printable;

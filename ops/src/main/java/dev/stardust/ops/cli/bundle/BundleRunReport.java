@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.bundle;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Vms;

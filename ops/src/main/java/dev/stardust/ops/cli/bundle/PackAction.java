@@ -1,12 +1,12 @@
 package dev.stardust.ops.cli.bundle;
 
 import dev.stardust.cluster.security.KeyEnvelope;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.ByteProgress;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.resource.Bundles;
 import dev.stardust.vm.bundle.BundleWriter;
@@ -103,7 +103,7 @@ public abstract class PackAction implements Callable<Integer> {
         out.printf(
                 "%s: %s, %s%s%s%n",
                 target,
-                Units.bytes(Files.size(target)),
+                Sizes.format(Files.size(target)),
                 vm.included(),
                 encrypt ? ", encrypted" : "",
                 key == null ? "" : ", signed by " + options.signer().signer().name());

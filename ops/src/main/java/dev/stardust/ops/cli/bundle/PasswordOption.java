@@ -1,6 +1,6 @@
 package dev.stardust.ops.cli.bundle;
 
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.Terminal;
 import java.io.IOException;
 import java.nio.file.Files;

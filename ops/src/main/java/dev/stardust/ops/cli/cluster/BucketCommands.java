@@ -3,11 +3,11 @@ package dev.stardust.ops.cli.cluster;
 import dev.stardust.chunk.file.ProcessContext;
 import dev.stardust.chunk.s3.BackupStore;
 import dev.stardust.chunk.s3.BucketUrl;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.support.Interruption;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.cli.support.Printable;
@@ -67,8 +67,8 @@ public final class BucketCommands {
         warn(done.warnings());
         CliContext.current()
                 .out()
-                .println("backup " + done.name() + ": " + Units.bytes(done.bytes()) + " of data, "
-                        + Units.bytes(done.uploadedBytes()) + " uploaded" + (verify ? ", verified" : ""));
+                .println("backup " + done.name() + ": " + Sizes.format(done.bytes()) + " of data, "
+                        + Sizes.format(done.uploadedBytes()) + " uploaded" + (verify ? ", verified" : ""));
     }
 
     /** An older node would ignore a request to verify. It also lacks the schedule, so asking for that fails. */

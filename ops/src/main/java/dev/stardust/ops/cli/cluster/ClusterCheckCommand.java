@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.cluster;
 
+import dev.stardust.cluster.text.Sizes;
 import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.cli.support.OutputOptions;
 import dev.stardust.ops.cli.support.Printable;
@@ -51,10 +51,10 @@ final class ClusterCheckCommand implements Callable<Integer> {
         check.hosts()
                 .forEach(host -> table.row(
                         host.host(),
-                        Units.bytes(host.readBytes()),
+                        Sizes.format(host.readBytes()),
                         Long.toString(host.damaged()),
                         Long.toString(host.restored()),
-                        Units.bytes(host.surplusBytes())));
+                        Sizes.format(host.surplusBytes())));
         table.print(out);
         check.hosts().stream()
                 .filter(host -> !host.problem().isEmpty())

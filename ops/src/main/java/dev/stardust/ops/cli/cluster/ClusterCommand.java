@@ -1,8 +1,8 @@
 package dev.stardust.ops.cli.cluster;
 
 import dev.stardust.cluster.security.TlsStage;
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.Units;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.cli.access.RotateCommand;
 import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.cli.support.ResultCommand;
@@ -146,7 +146,7 @@ public final class ClusterCommand {
                 s.losses().forEach(loss -> out.println("reserve   " + Printable.of(loss.message())));
             }
             out.println("images    " + s.images());
-            out.println("chunks    " + s.chunks() + " on this node, " + Units.bytes(s.storedBytes()));
+            out.println("chunks    " + s.chunks() + " on this node, " + Sizes.format(s.storedBytes()));
             if (s.singleCopies() != null) {
                 List<String> uncounted = s.singleCopies().uncounted();
                 out.println("single    " + s.singleCopies().chunks() + " chunks have only one copy"

@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.cluster;
 
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.Units;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.cli.support.ResultCommand;
 import dev.stardust.ops.cli.support.TextTable;
 import dev.stardust.ops.resource.Usage;
@@ -34,20 +34,20 @@ public final class DfCommand extends ResultCommand<Usage.DiskSpace> {
         TextTable types = new TextTable("TYPE", "COUNT", "LOGICAL");
         space.types()
                 .forEach(type ->
-                        types.row(type.type(), Integer.toString(type.count()), Units.bytes(type.logicalBytes())));
+                        types.row(type.type(), Integer.toString(type.count()), Sizes.format(type.logicalBytes())));
         types.print(out);
         out.println();
         TextTable hosts = new TextTable("HOST", "CHUNKS", "WRITABLE", "LAYERS", "STORED");
         space.hosts()
                 .forEach(host -> hosts.row(
                         host.host(),
-                        Units.bytes(host.chunkBytes()),
-                        Units.bytes(host.writableBytes()),
-                        Units.bytes(host.layerBytes()),
-                        Units.bytes(host.chunkBytes() + host.writableBytes() + host.layerBytes())));
+                        Sizes.format(host.chunkBytes()),
+                        Sizes.format(host.writableBytes()),
+                        Sizes.format(host.layerBytes()),
+                        Sizes.format(host.chunkBytes() + host.writableBytes() + host.layerBytes())));
         hosts.print(out);
         out.println();
-        out.println("logical " + Units.bytes(space.logicalBytes()) + ", stored " + Units.bytes(space.storedBytes())
+        out.println("logical " + Sizes.format(space.logicalBytes()) + ", stored " + Sizes.format(space.storedBytes())
                 + ", ratio " + (space.storedBytes() == 0 ? "-" : String.format(Locale.ROOT, "%.1f", space.ratio())));
         space.warnings().forEach(warning -> out.println("warning: " + warning));
     }

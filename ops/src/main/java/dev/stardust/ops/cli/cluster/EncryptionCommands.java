@@ -2,12 +2,12 @@ package dev.stardust.ops.cli.cluster;
 
 import dev.stardust.cluster.security.KeyEnvelope;
 import dev.stardust.cluster.security.keys.HostKeys;
+import dev.stardust.cluster.text.Sizes;
 import dev.stardust.hypervisor.libc.OwnerOnly;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.support.Interruption;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.cli.support.Printable;
@@ -63,7 +63,7 @@ final class EncryptionCommands {
     }
 
     private static String size(Long bytes) {
-        return bytes == null ? "-" : Units.bytes(bytes);
+        return bytes == null ? "-" : Sizes.format(bytes);
     }
 
     @Command(
@@ -118,7 +118,7 @@ final class EncryptionCommands {
                             .max()
                             .orElse(0);
             String line = switched.size() + " of " + all.hosts().size() + " hosts encrypt new data, and have "
-                    + Units.bytes(left) + " left to convert";
+                    + Sizes.format(left) + " left to convert";
             if (!line.equals(printed) && System.nanoTime() - nextPrintNs >= 0) {
                 CliContext.current().err().println(line);
                 printed = line;

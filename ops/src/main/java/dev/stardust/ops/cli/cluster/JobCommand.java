@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.cluster;
 
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.cli.support.OutputOptions;
 import dev.stardust.ops.cli.support.Printable;

@@ -1,9 +1,9 @@
 package dev.stardust.ops.cli.cluster;
 
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.cli.support.ResultCommand;
 import dev.stardust.ops.cli.support.TextTable;
@@ -96,7 +96,7 @@ public final class MaintenanceCommands {
             TextTable table = new TextTable("NAME", "FROM", "TO", "OWN", "WHY");
             balance.moves()
                     .forEach(move ->
-                            table.row(move.name(), move.from(), move.to(), Units.bytes(move.bytes()), move.why()));
+                            table.row(move.name(), move.from(), move.to(), Sizes.format(move.bytes()), move.why()));
             Map<String, String> moving = Objects.requireNonNullElse(balance.moving(), Map.of());
             if (!balance.moves().isEmpty()) {
                 table.print(out);
@@ -131,7 +131,7 @@ public final class MaintenanceCommands {
         @Override
         protected void show(PrintWriter out, Upkeep.Freed freed) {
             TextTable table = new TextTable("HOST", "FREED");
-            freed.bytes().forEach((host, bytes) -> table.row(host, Units.bytes(bytes)));
+            freed.bytes().forEach((host, bytes) -> table.row(host, Sizes.format(bytes)));
             table.print(out);
             BucketCommands.warn(freed.warnings());
         }

@@ -1,6 +1,6 @@
 package dev.stardust.ops.cli.cluster;
 
-import dev.stardust.ops.cli.support.SocketOwners;
+import dev.stardust.ops.apiclient.SocketOwners;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;

@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.cluster;
 
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.Units;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.cli.support.ResultCommand;
 import dev.stardust.ops.cli.support.TextTable;
@@ -58,9 +58,9 @@ public final class TierCommand {
                         .forEach(tier -> table.row(
                                 host.name(),
                                 tier.tier(),
-                                Units.bytes(tier.usedBytes()),
-                                tier.tier().equals("l4") ? "-" : Units.bytes(tier.capacityBytes()),
-                                tier.tier().equals("l4") ? Units.bytes(tier.queuedBytes()) : "-",
+                                Sizes.format(tier.usedBytes()),
+                                tier.tier().equals("l4") ? "-" : Sizes.format(tier.capacityBytes()),
+                                tier.tier().equals("l4") ? Sizes.format(tier.queuedBytes()) : "-",
                                 Printable.of(tier.location())));
             }
             table.print(out);

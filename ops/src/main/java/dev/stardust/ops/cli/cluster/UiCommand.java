@@ -1,11 +1,11 @@
 package dev.stardust.ops.cli.cluster;
 
 import dev.stardust.chunk.file.ProcessUser;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
+import dev.stardust.ops.apiclient.SocketOwners;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.support.NodeOptions;
-import dev.stardust.ops.cli.support.SocketOwners;
 import dev.stardust.ops.resource.Dashboard;
 import java.io.IOException;
 import java.io.PrintWriter;

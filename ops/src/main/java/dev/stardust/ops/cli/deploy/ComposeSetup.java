@@ -1,9 +1,9 @@
 package dev.stardust.ops.cli.deploy;
 
 import dev.stardust.chunk.manifest.Sha256;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.access.TokenCommand;
 import dev.stardust.ops.cli.image.ImageLoadCommand;
 import dev.stardust.ops.cli.image.ImagePull;

@@ -2,9 +2,9 @@ package dev.stardust.ops.cli.deploy;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.cluster.text.Sizes;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.run.ServiceRunCommand;

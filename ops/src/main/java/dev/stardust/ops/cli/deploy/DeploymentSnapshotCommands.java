@@ -1,8 +1,9 @@
 package dev.stardust.ops.cli.deploy;
 
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.support.Interruption;
@@ -126,7 +127,7 @@ final class DeploymentSnapshotCommands {
                         one.vms().size(),
                         one.withMemory(),
                         one.volumes().size(),
-                        Units.bytes(one.addedBytes()),
+                        Sizes.format(one.addedBytes()),
                         one.pausedMs() + " ms",
                         Printable.of(Objects.requireNonNullElse(
                                 one.message(), one.origin().equals("schedule") ? "scheduled" : "")));

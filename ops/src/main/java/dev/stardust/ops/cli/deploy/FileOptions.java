@@ -1,6 +1,6 @@
 package dev.stardust.ops.cli.deploy;
 
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.scheduler.actor.DeployOptions;
 import java.util.ArrayList;
 import java.util.List;

@@ -1,6 +1,6 @@
 package dev.stardust.ops.cli.deploy;
 
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.cli.network.NetworkCommand;
 import java.util.List;
 import java.util.stream.Collectors;

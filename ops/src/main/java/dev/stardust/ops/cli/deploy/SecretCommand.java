@@ -1,10 +1,10 @@
 package dev.stardust.ops.cli.deploy;
 
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.support.EachNameCommand;
 import dev.stardust.ops.cli.support.Interruption;
 import dev.stardust.ops.cli.support.JobMessagePrinter;
@@ -181,7 +181,7 @@ public final class SecretCommand {
                 table.row(
                         secret.name(),
                         secret.version(),
-                        Units.bytes(secret.sizeBytes()),
+                        Sizes.format(secret.sizeBytes()),
                         secret.created(),
                         String.join(", ", secret.usedBy()));
             }

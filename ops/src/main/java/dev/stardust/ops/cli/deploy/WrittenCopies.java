@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.deploy;
 
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.guest.GuestFile;
 import dev.stardust.ops.cli.support.SecretUpload;
 import dev.stardust.ops.compose.FileCopy;

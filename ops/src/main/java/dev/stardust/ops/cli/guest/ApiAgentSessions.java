@@ -1,8 +1,8 @@
 package dev.stardust.ops.cli.guest;
 
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.CliException;
-import dev.stardust.ops.cli.LegacyTexts;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
+import dev.stardust.ops.apiclient.LegacyTexts;
 import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.cli.terminal.GuestSessions;
 import dev.stardust.ops.cli.terminal.SessionClient;

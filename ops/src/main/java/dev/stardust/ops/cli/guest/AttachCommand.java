@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.guest;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.cli.Terminal;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.cli.terminal.GuestSessions;

@@ -1,8 +1,8 @@
 package dev.stardust.ops.cli.guest;
 
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.CallerInput;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.support.TextFiles;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;

@@ -1,9 +1,9 @@
 package dev.stardust.ops.cli.guest;
 
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.ByteProgress;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.cli.terminal.SignalTrap;
 import dev.stardust.ops.copy.AgentCommand;

@@ -1,8 +1,8 @@
 package dev.stardust.ops.cli.guest;
 
 import dev.stardust.hypervisor.sandbox.ToolSandbox;
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.support.LocalTar;
 import dev.stardust.ops.cli.terminal.SessionClient;
 import java.io.ByteArrayOutputStream;

@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.guest;
 
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.LegacyTexts;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.LegacyTexts;
 import dev.stardust.ops.cli.terminal.SessionClient;
 import dev.stardust.ops.copy.AgentCommand;
 import dev.stardust.ops.copy.Pieces;

@@ -1,6 +1,6 @@
 package dev.stardust.ops.cli.guest;
 
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.cli.terminal.SignalTrap;
 import dev.stardust.ops.ssh.PortForward;

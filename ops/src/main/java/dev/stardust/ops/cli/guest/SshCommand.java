@@ -1,8 +1,8 @@
 package dev.stardust.ops.cli.guest;
 
 import dev.stardust.chunk.file.ProcessContext;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.cli.terminal.GuestSessions;
 import dev.stardust.ops.cli.terminal.SignalTrap;

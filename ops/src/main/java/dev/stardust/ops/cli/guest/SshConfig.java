@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.guest;
 
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.launch.Installation;

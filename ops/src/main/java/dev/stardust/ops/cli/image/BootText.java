@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.image;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.ops.cli.Units;
+import dev.stardust.cluster.text.Sizes;
 import dev.stardust.ops.cli.support.Printable;
 import java.io.PrintWriter;
 import java.util.ArrayList;
@@ -72,7 +72,7 @@ final class BootText {
     }
 
     private static String size(JsonNode file) {
-        return Units.bytes(file.path("sizeBytes").asLong()) + ", sha256 "
+        return Sizes.format(file.path("sizeBytes").asLong()) + ", sha256 "
                 + file.path("sha256").asText();
     }
 

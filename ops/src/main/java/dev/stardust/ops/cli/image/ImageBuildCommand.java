@@ -2,11 +2,11 @@ package dev.stardust.ops.cli.image;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.file.TemporaryDirectory;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.build.BuildCache;
 import dev.stardust.ops.build.BusyboxImage;
 import dev.stardust.ops.build.DebianImage;
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.access.TokenCommand;
 import dev.stardust.ops.cli.support.Bytes;
 import dev.stardust.ops.cli.support.NodeOptions;

@@ -2,9 +2,9 @@ package dev.stardust.ops.cli.image;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.offline.LocalStore;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.support.NameLoop;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.cli.support.ResultCommand;
@@ -75,7 +75,7 @@ public final class ImageCommand {
                 table.row(
                         i.path("name").asText(),
                         i.path("kind").asText("disk"),
-                        Units.bytes(i.path("sizeBytes").asLong()),
+                        Sizes.format(i.path("sizeBytes").asLong()),
                         BootText.of(i.path("boot")),
                         i.path("manifest").asText().substring(0, 12),
                         i.path("sha256").asText());

@@ -1,9 +1,9 @@
 package dev.stardust.ops.cli.image;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.cli.support.Upload;
 import dev.stardust.ops.resource.Images;
@@ -41,10 +41,10 @@ final class ImageImport {
         out.printf(
                 "%s: %s in %d chunks, %d new, %s stored%s%n",
                 name,
-                Units.bytes(imported.path("sizeBytes").asLong()),
+                Sizes.format(imported.path("sizeBytes").asLong()),
                 imported.path("chunks").asLong(),
                 imported.path("newChunks").asLong(),
-                Units.bytes(imported.path("storedBytes").asLong()),
+                Sizes.format(imported.path("storedBytes").asLong()),
                 imported.path("sha256").asText().replaceFirst("^(?=.)", ", sha256 "));
         if (imported.path("boot").isObject()) {
             out.printf("%s: boots with %s%n", name, BootText.phrase(imported.path("boot")));

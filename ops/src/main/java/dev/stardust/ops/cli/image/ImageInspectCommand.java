@@ -3,14 +3,14 @@ package dev.stardust.ops.cli.image;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.cluster.text.Sizes;
 import dev.stardust.hypervisor.boot.BootCatalog;
 import dev.stardust.hypervisor.boot.BootException;
 import dev.stardust.hypervisor.boot.IsoBootConfig;
 import dev.stardust.hypervisor.boot.IsoImage;
 import dev.stardust.hypervisor.boot.KernelKind;
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.CliException;
-import dev.stardust.ops.cli.Units;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.cli.support.OutputOptions;
 import dev.stardust.ops.cli.support.Printable;
@@ -85,7 +85,7 @@ final class ImageInspectCommand implements Callable<Integer> {
             out.printf(
                     "%s: %s, manifest %s%s%n",
                     name,
-                    Units.bytes(image.path("sizeBytes").asLong()),
+                    Sizes.format(image.path("sizeBytes").asLong()),
                     image.path("manifest").asText(),
                     image.path("sha256").asText().replaceFirst("^(?=.)", ", sha256 "));
             BootText.row(out, "made of", Printable.of(image.path("source").asText("")));
@@ -157,7 +157,7 @@ final class ImageInspectCommand implements Callable<Integer> {
                 "%s: ISO 9660, volume \"%s\", %s%n",
                 all.path("file").asText(),
                 all.path("volumeId").asText(),
-                Units.bytes(all.path("sizeBytes").asLong()));
+                Sizes.format(all.path("sizeBytes").asLong()));
         TextTable entries =
                 new TextTable("ENTRY", "BOOTABLE", "MEDIA", "PLATFORM", "SEGMENT", "TYPE", "SECTORS", "LBA");
         int number = 0;

@@ -2,9 +2,9 @@ package dev.stardust.ops.cli.image;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.offline.LocalStore;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.support.Confirmation;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.cli.support.Printable;
@@ -160,7 +160,7 @@ final class ImageNameCommands {
             for (JsonNode image : unused) {
                 table.row(
                         image.path("name").asText(),
-                        Units.bytes(image.path("sizeBytes").asLong()));
+                        Sizes.format(image.path("sizeBytes").asLong()));
             }
             table.print(out);
             out.flush();

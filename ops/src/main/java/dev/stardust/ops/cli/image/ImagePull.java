@@ -1,9 +1,9 @@
 package dev.stardust.ops.cli.image;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.cli.access.TokenCommand;
 import dev.stardust.ops.resource.Images;

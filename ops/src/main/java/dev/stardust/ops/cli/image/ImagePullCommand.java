@@ -2,10 +2,10 @@ package dev.stardust.ops.cli.image;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.distribution.ImageAddress;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
-import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.access.TokenCommand;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.cli.support.OutputOptions;
@@ -103,7 +103,7 @@ final class ImagePullCommand implements Callable<Integer> {
             ImageImport.show(out, image, pulled);
             out.printf(
                     "%s: %s received%n",
-                    image, Units.bytes(pulled.path("receivedBytes").asLong()));
+                    image, Sizes.format(pulled.path("receivedBytes").asLong()));
         });
         return 0;
     }

@@ -1,11 +1,11 @@
 package dev.stardust.ops.cli.image;
 
 import dev.stardust.chunk.distribution.ImageAddress;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.cli.support.OutputOptions;
 import dev.stardust.ops.resource.Images;
@@ -81,7 +81,7 @@ final class ImagePushCommand implements Callable<Integer> {
                 pushed,
                 out -> out.printf(
                         "%s: pushed to %s, %s sent, %s%n",
-                        image, pushed.reference(), Units.bytes(pushed.sentBytes()), pushed.digest()));
+                        image, pushed.reference(), Sizes.format(pushed.sentBytes()), pushed.digest()));
         return 0;
     }
 

@@ -3,9 +3,9 @@ package dev.stardust.ops.cli.image;
 import dev.stardust.chunk.offline.LocalStore;
 import dev.stardust.chunk.offline.ScrubResult;
 import dev.stardust.chunk.store.Damage;
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.CliException;
-import dev.stardust.ops.cli.Units;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.support.OutputOptions;
 import dev.stardust.ops.cli.support.StoreOption;
 import java.io.IOException;
@@ -85,7 +85,7 @@ final class ImageScrubCommand implements Callable<Integer> {
         out.printf(
                 "%d chunks checked, %s read%s: %d damaged%n",
                 result.report().records(),
-                Units.bytes(result.report().diskBytes()),
+                Sizes.format(result.report().diskBytes()),
                 result.report().pastCache()
                         ? " from the disk"
                         : " (through the page cache, because the file system cannot bypass it)",

@@ -4,9 +4,9 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.offline.LocalStore;
 import dev.stardust.chunk.offline.StoreUsage;
 import dev.stardust.chunk.store.SweepReport;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.cli.ByteProgress;
-import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.support.OutputOptions;
 import dev.stardust.ops.cli.support.StoreOption;
 import dev.stardust.ops.cli.support.TextTable;
@@ -78,11 +78,11 @@ final class ImageStoreCommands {
                         ApiClient.JSON.valueToTree(report),
                         out -> out.printf(
                                 "%s in use, %s unused, of which %s %s; %s moved%n",
-                                Units.bytes(report.liveBytes()),
-                                Units.bytes(report.deadBytes()),
-                                Units.bytes(report.freedBytes()),
+                                Sizes.format(report.liveBytes()),
+                                Sizes.format(report.deadBytes()),
+                                Sizes.format(report.freedBytes()),
                                 dryRun ? "would be freed" : "freed",
-                                Units.bytes(report.movedBytes())));
+                                Sizes.format(report.movedBytes())));
             }
             return 0;
         }
@@ -121,19 +121,19 @@ final class ImageStoreCommands {
             for (StoreUsage.OfImage i : usage.images()) {
                 table.row(
                         i.name(),
-                        Units.bytes(i.logicalBytes()),
-                        Units.bytes(i.dataBytes()),
-                        Units.bytes(i.uniqueBytes()),
-                        Units.bytes(i.storedBytes()),
-                        Units.bytes(i.ownBytes()));
+                        Sizes.format(i.logicalBytes()),
+                        Sizes.format(i.dataBytes()),
+                        Sizes.format(i.uniqueBytes()),
+                        Sizes.format(i.storedBytes()),
+                        Sizes.format(i.ownBytes()));
             }
             table.print(out);
             out.printf(
                     "%nAll: %s logical, %s data, %s unique, %s stored: deduplicated %s, compressed %s.%n",
-                    Units.bytes(usage.logicalBytes()),
-                    Units.bytes(usage.dataBytes()),
-                    Units.bytes(usage.uniqueBytes()),
-                    Units.bytes(usage.storedBytes()),
+                    Sizes.format(usage.logicalBytes()),
+                    Sizes.format(usage.dataBytes()),
+                    Sizes.format(usage.uniqueBytes()),
+                    Sizes.format(usage.storedBytes()),
                     times(usage.dataBytes(), usage.uniqueBytes()),
                     times(usage.uniqueBytes(), usage.storedBytes()));
             long unneeded = usage.store().storedBytes() - usage.storedBytes();
@@ -141,8 +141,8 @@ final class ImageStoreCommands {
                     "The store holds %d chunks, %s. Of that, %s is not image data (manifests, and chunks that"
                             + " 'image gc' frees).%n",
                     usage.store().chunks(),
-                    Units.bytes(usage.store().storedBytes()),
-                    Units.bytes(Math.max(0, unneeded)));
+                    Sizes.format(usage.store().storedBytes()),
+                    Sizes.format(Math.max(0, unneeded)));
         }
 
         private static String times(long of, long by) {

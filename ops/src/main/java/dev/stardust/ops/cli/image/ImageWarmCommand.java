@@ -6,12 +6,12 @@ import dev.stardust.chunk.distribution.ImageAddress;
 import dev.stardust.chunk.distribution.Repository;
 import dev.stardust.chunk.distribution.Site;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.ByteProgress;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.DataFolder;
-import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.support.OutputOptions;
 import java.io.IOException;
 import java.util.concurrent.Callable;
@@ -70,7 +70,7 @@ final class ImageWarmCommand implements Callable<Integer> {
                         "%s: %d blobs verified, %s received%n",
                         address.name(),
                         result.path("blobs").asInt(),
-                        Units.bytes(result.path("receivedBytes").asLong())));
+                        Sizes.format(result.path("receivedBytes").asLong())));
         return 0;
     }
 }

@@ -1,9 +1,9 @@
 package dev.stardust.ops.cli.image;
 
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.support.NameLoop;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.cli.support.OutputOptions;
@@ -88,7 +88,7 @@ public final class KernelCommand {
                             "%s: Linux %s, %s, modules %s, sha256 %s%s%n",
                             kernel.name(),
                             kernel.version(),
-                            Units.bytes(kernel.sizeBytes()),
+                            Sizes.format(kernel.sizeBytes()),
                             modules(kernel),
                             kernel.sha256(),
                             kernel.isDefault() ? "; it is now the default kernel" : ""));
@@ -104,7 +104,7 @@ public final class KernelCommand {
 
     private static String modules(Kernel kernel) {
         long bytes = kernel.modulesBytes();
-        return bytes == 0 ? "-" : Units.bytes(bytes);
+        return bytes == 0 ? "-" : Sizes.format(bytes);
     }
 
     @Command(name = "ls", mixinStandardHelpOptions = true, description = "List kernels.", footer = "stardust kernel ls")

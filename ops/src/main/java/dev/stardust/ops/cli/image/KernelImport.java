@@ -1,8 +1,8 @@
 package dev.stardust.ops.cli.image;
 
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.build.CloudKernel;
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.cli.support.Upload;
 import dev.stardust.ops.resource.Images;

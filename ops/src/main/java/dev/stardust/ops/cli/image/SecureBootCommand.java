@@ -2,8 +2,8 @@ package dev.stardust.ops.cli.image;
 
 import dev.stardust.cluster.text.EncodedText;
 import dev.stardust.cluster.text.TextEncodingException;
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.support.EachNameCommand;
 import dev.stardust.ops.cli.support.ResultCommand;
 import dev.stardust.ops.cli.support.TextTable;

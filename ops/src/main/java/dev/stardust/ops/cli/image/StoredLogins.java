@@ -2,8 +2,8 @@ package dev.stardust.ops.cli.image;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.file.ProcessContext;
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.resource.Images.Login;
 import java.io.IOException;
 import java.io.OutputStream;

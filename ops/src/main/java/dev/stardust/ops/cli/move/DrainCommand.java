@@ -1,8 +1,9 @@
 package dev.stardust.ops.cli.move;
 
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.Terminal;
 import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.support.Printable;
@@ -209,7 +210,7 @@ public final class DrainCommand extends ResultCommand<Object> {
                     move.name(),
                     Objects.requireNonNullElse(move.method(), "-"),
                     move.to().isEmpty() ? "-" : move.to(),
-                    move.bytes() == null ? "-" : Units.bytes(move.bytes()),
+                    move.bytes() == null ? "-" : Sizes.format(move.bytes()),
                     move.seconds() == null ? "-" : Units.duration(TimeUnit.SECONDS.toMillis(move.seconds())),
                     move.reason());
         }

@@ -1,7 +1,8 @@
 package dev.stardust.ops.cli.move;
 
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.cli.Terminal;
 import dev.stardust.ops.cli.Units;
@@ -155,7 +156,7 @@ public final class MigrateCommand implements Callable<Integer> {
         boolean runs = outcome.state().equals("running");
         return move.vm() + (runs ? " runs" : " is " + outcome.state()) + " on " + move.to()
                 + (outcome.alongside().isEmpty() ? "" : ", together with " + String.join(", ", outcome.alongside()))
-                + ": " + move.totalMs() + " ms in total, " + Units.bytes(move.bytes()) + " sent"
+                + ": " + move.totalMs() + " ms in total, " + Sizes.format(move.bytes()) + " sent"
                 + (outcome.method().equals(Moves.RESTART) ? ", restarted" : "")
                 + (runs && outcome.method().equals(Moves.LIVE)
                         ? String.format(Locale.ROOT, ", paused for %.1f ms", move.pausedUs() / 1000.0) + slowed(move)
@@ -184,7 +185,7 @@ public final class MigrateCommand implements Callable<Integer> {
                 "%-11s %7d pages sent  %10s  skipped: %d zero, %d in base, %d duplicate, %d unchanged  %d disk blocks sent  %d ms%s%n",
                 label,
                 r.sent(),
-                Units.bytes(r.bytes()),
+                Sizes.format(r.bytes()),
                 r.zero(),
                 r.base(),
                 r.same(),

@@ -1,10 +1,10 @@
 package dev.stardust.ops.cli.move;
 
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.cli.CliContext;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.cli.Terminal;
-import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.support.Interruption;
 import dev.stardust.ops.cli.support.ResultCommand;
 import dev.stardust.ops.resource.Moves;
@@ -56,6 +56,6 @@ public final class VolumeMoveCommand extends ResultCommand<Vms.Migration> {
     protected void show(PrintWriter out, Vms.Migration move) {
         out.printf(
                 "%s is on %s: %d ms in total, %s sent%n",
-                move.vm(), move.to(), move.totalMs(), Units.bytes(move.bytes()));
+                move.vm(), move.to(), move.totalMs(), Sizes.format(move.bytes()));
     }
 }

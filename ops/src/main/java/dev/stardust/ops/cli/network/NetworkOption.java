@@ -1,6 +1,6 @@
 package dev.stardust.ops.cli.network;
 
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.vm.network.PublishedPort;
 import java.util.LinkedHashMap;
 import java.util.List;

@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.network;
 
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.vm.network.PublishedPort;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;

@@ -1,8 +1,8 @@
 package dev.stardust.ops.cli.node;
 
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.setup.BackgroundNode;

@@ -2,8 +2,8 @@ package dev.stardust.ops.cli.node;
 
 import dev.stardust.cluster.security.JoinToken;
 import dev.stardust.cluster.security.TlsStage;
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Nodes;
 import java.io.IOException;

@@ -1,6 +1,6 @@
 package dev.stardust.ops.cli.node;
 
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.resource.Checks.Finding;
 import dev.stardust.ops.resource.Networks;
 import java.util.function.BiConsumer;

@@ -1,8 +1,8 @@
 package dev.stardust.ops.cli.node;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.Units;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.cli.cluster.MaintenanceCommands;
 import dev.stardust.ops.cli.move.DrainCommand;
 import dev.stardust.ops.cli.support.ResultCommand;
@@ -137,10 +137,10 @@ public final class NodeCommand {
                 out.printf(
                         "%-12s guests %s, QEMU %s, workers %s, node %s%n",
                         "memory",
-                        Units.bytes(memory.guestBytes()),
-                        Units.bytes(memory.hypervisorBytes()),
-                        Units.bytes(memory.workerBytes()),
-                        Units.bytes(memory.nodeBytes()));
+                        Sizes.format(memory.guestBytes()),
+                        Sizes.format(memory.hypervisorBytes()),
+                        Sizes.format(memory.workerBytes()),
+                        Sizes.format(memory.nodeBytes()));
             }
         }
 

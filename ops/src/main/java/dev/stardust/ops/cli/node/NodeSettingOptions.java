@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.node;
 
 import dev.stardust.chunk.chunk.ChunkCodec;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.cluster.BucketCommands;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;

@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.node;
 
 import dev.stardust.hypervisor.libc.HostSystem;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.cli.DataFolder;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.cli.Units;

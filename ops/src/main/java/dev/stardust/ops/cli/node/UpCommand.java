@@ -1,13 +1,13 @@
 package dev.stardust.ops.cli.node;
 
 import dev.stardust.cluster.protocol.ErrorDetail;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
+import dev.stardust.ops.apiclient.SocketOwners;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.image.ImageBuildCommand;
 import dev.stardust.ops.cli.image.KernelImport;
 import dev.stardust.ops.cli.support.NodeOptions;
-import dev.stardust.ops.cli.support.SocketOwners;
 import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Images;

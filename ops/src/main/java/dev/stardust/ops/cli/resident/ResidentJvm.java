@@ -1,8 +1,8 @@
 package dev.stardust.ops.cli.resident;
 
 import dev.stardust.hypervisor.libc.OwnerOnly;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.LauncherConnection;
 import dev.stardust.ops.cli.Main;
 import dev.stardust.ops.cli.ShortForms;

@@ -1,6 +1,6 @@
 package dev.stardust.ops.cli.root;
 
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.ShortForms;
 import java.util.List;
 import java.util.concurrent.Callable;

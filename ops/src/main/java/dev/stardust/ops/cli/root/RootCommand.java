@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.root;
 
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.Main;
 import dev.stardust.ops.cli.access.AuditCommand;
 import dev.stardust.ops.cli.access.ContextCommand;

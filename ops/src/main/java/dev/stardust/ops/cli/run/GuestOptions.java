@@ -1,6 +1,6 @@
 package dev.stardust.ops.cli.run;
 
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.CliException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;

@@ -1,6 +1,6 @@
 package dev.stardust.ops.cli.run;
 
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.CliException;
 
 /** The values of {@code --iso-boot}, which selects how an ISO boots. */
 enum IsoBoot {

@@ -1,11 +1,11 @@
 package dev.stardust.ops.cli.run;
 
 import dev.stardust.chunk.distribution.ImageAddress;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.access.TokenCommand;
 import dev.stardust.ops.cli.bundle.BundleDeclarations;
 import dev.stardust.ops.cli.bundle.BundleRun;
@@ -483,7 +483,7 @@ public final class RunCommand implements Callable<Integer> {
                 saved,
                 out -> out.printf(
                         "base %s saved: %s MiB of memory, %s stored%n",
-                        saveBase, saved.memoryMib(), Units.bytes(saved.storedBytes())));
+                        saveBase, saved.memoryMib(), Sizes.format(saved.storedBytes())));
     }
 
     /** Builds the request fields that apply to every kind of VM. */

@@ -1,6 +1,6 @@
 package dev.stardust.ops.cli.snapshot;
 
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.cli.support.ResultCommand;
 import dev.stardust.ops.cli.support.TextTable;
 import dev.stardust.ops.resource.Images;

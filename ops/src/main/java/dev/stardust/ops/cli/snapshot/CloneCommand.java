@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.snapshot;
 
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.cli.network.NetworkCommand;
 import dev.stardust.ops.cli.network.NetworkOptions;

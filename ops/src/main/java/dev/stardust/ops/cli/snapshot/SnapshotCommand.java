@@ -1,6 +1,7 @@
 package dev.stardust.ops.cli.snapshot;
 
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.support.Interruption;
@@ -202,7 +203,7 @@ public final class SnapshotCommand {
                         each.vm(),
                         Units.time(each.made()),
                         memory(each),
-                        Units.bytes(each.ownBytes()),
+                        Sizes.format(each.ownBytes()),
                         String.join(", ", each.notes()),
                         each.message());
                 addBelow(each.name(), at, children, table);

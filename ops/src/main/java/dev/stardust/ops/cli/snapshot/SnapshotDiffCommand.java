@@ -1,8 +1,8 @@
 package dev.stardust.ops.cli.snapshot;
 
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.cli.support.ResultCommand;
 import dev.stardust.ops.resource.Snapshots;
@@ -40,7 +40,7 @@ final class SnapshotDiffCommand extends ResultCommand<Snapshots.Diff> {
     @Override
     protected void show(PrintWriter out, Snapshots.Diff diff) {
         for (Snapshots.PartDiff part : diff.parts()) {
-            out.println(Printable.of(part.name()) + ": " + Units.bytes(part.changedBytes()) + " changed");
+            out.println(Printable.of(part.name()) + ": " + Sizes.format(part.changedBytes()) + " changed");
             part.files().forEach(file -> out.println(line(file)));
             part.notes().forEach(note -> out.println("  " + Printable.of(note)));
         }
@@ -50,7 +50,7 @@ final class SnapshotDiffCommand extends ResultCommand<Snapshots.Diff> {
         String kind = file.bytesBefore() == null ? "A " : file.bytesAfter() == null ? "D " : "C ";
         String sizes = Stream.of(file.bytesBefore(), file.bytesAfter())
                 .filter(Objects::nonNull)
-                .map(Units::bytes)
+                .map(Sizes::format)
                 .collect(Collectors.joining(" -> "));
         return kind + Printable.of(file.path()) + (file.path().endsWith("/") ? "" : "  " + sizes);
     }

@@ -1,6 +1,6 @@
 package dev.stardust.ops.cli.snapshot;
 
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.cli.bundle.BundleRun;
 import dev.stardust.ops.cli.bundle.PackAction;
 import dev.stardust.ops.cli.support.ResultCommand;

@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.support;
 
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.launch.TokenFile;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -2,8 +2,8 @@ package dev.stardust.ops.cli.support;
 
 import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.cluster.file.AtomicWrite;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.build.BuildCache;
-import dev.stardust.ops.cli.ApiClient;
 import dev.stardust.ops.compose.FileCopy;
 import dev.stardust.ops.compose.StoredValue;
 import dev.stardust.ops.compose.Translation;

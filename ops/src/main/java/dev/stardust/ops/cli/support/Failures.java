@@ -2,7 +2,7 @@ package dev.stardust.ops.cli.support;
 
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.CliException;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.UncheckedIOException;

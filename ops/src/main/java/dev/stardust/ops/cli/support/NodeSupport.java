@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.support;
 
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.resource.Operation;
 
 /** Finds out whether a node knows a parameter, because an older one would ignore it. Internal: not part of the supported API. */

@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.support;
 
 import com.fasterxml.jackson.databind.SerializationFeature;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.util.function.Consumer;

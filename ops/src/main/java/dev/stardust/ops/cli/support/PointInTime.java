@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.support;
 
 import dev.stardust.cluster.text.Durations;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.CliException;
 import java.time.Clock;
 import java.time.DateTimeException;
 import java.time.Instant;

@@ -1,6 +1,6 @@
 package dev.stardust.ops.cli.support;
 
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.CliException;
 import java.util.Map;
 import java.util.function.Supplier;
 import java.util.regex.Matcher;

@@ -1,6 +1,6 @@
 package dev.stardust.ops.cli.support;
 
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.resource.Secrets;
 import dev.stardust.ops.resource.Secrets.Stored;
 import java.io.ByteArrayInputStream;

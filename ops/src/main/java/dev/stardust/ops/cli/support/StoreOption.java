@@ -2,8 +2,8 @@ package dev.stardust.ops.cli.support;
 
 import dev.stardust.chunk.chunk.ChunkCodec;
 import dev.stardust.chunk.offline.LocalStore;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

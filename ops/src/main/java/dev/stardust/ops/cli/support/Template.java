@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.support;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.CliException;
 import java.io.PrintWriter;
 import java.util.Arrays;
 import java.util.List;

@@ -2,8 +2,8 @@ package dev.stardust.ops.cli.support;
 
 import dev.stardust.cluster.text.EncodedText;
 import dev.stardust.cluster.text.TextEncodingException;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -4,11 +4,11 @@ import dev.stardust.chunk.store.HoleFinder;
 import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.ByteProgress;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
-import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.resource.FileMark;
 import dev.stardust.ops.resource.Uploads;
 import dev.stardust.ops.resource.Uploads.State;
@@ -172,7 +172,7 @@ public final class Upload {
 
     private void send(Path real, String mark, long begin) throws IOException {
         if (begin > 0) {
-            CliContext.current().err().println(label + ": resuming the upload at " + Units.bytes(begin));
+            CliContext.current().err().println(label + ": resuming the upload at " + Sizes.format(begin));
         }
         try (FileChannel in = FileChannel.open(real);
                 NativeFile holes = NativeFile.openRead(real);

@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.terminal;
 
 import dev.stardust.cluster.retry.RetryPolicy;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.resource.Guests;
 import java.io.IOException;
 import java.io.OutputStream;

@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.terminal;
 
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.Terminal;
 import java.io.IOException;
 import java.io.InputStream;

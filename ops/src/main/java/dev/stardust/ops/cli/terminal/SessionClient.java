@@ -1,8 +1,8 @@
 package dev.stardust.ops.cli.terminal;
 
 import dev.stardust.cluster.background.Background;
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.copy.Pieces;
 import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Guests.Input;

@@ -1,6 +1,6 @@
 package dev.stardust.ops.cli.vm;
 
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.cli.support.ResultCommand;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.resource.Vms.Ballooned;

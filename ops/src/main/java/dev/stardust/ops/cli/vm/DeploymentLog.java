@@ -1,8 +1,8 @@
 package dev.stardust.ops.cli.vm;
 
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.support.StoppedStates;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Vms;

@@ -2,8 +2,7 @@ package dev.stardust.ops.cli.vm;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.cluster.text.Sizes;
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.Units;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.cli.network.NetworkOption;
 import dev.stardust.ops.cli.support.ResultCommand;
 import dev.stardust.ops.cli.support.TextTable;
@@ -144,7 +143,7 @@ public final class DeviceCommand {
                         device.name(),
                         device.type(),
                         (device.attached() ? "attached" : "detached") + (device.readOnly() ? ", read-only" : ""),
-                        device.sizeBytes() == null ? null : Units.bytes(device.sizeBytes()),
+                        device.sizeBytes() == null ? null : Sizes.format(device.sizeBytes()),
                         device.source(),
                         device.path());
             }

@@ -1,6 +1,7 @@
 package dev.stardust.ops.cli.vm;
 
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.support.ResultCommand;
@@ -84,7 +85,7 @@ public final class GcCommand {
             GuestGc.Summary collection = result.collection();
             out.printf(
                     "%s; the guest now uses %s of host memory%n",
-                    outcome(collection), Units.bytes(collection.afterBytes()));
+                    outcome(collection), Sizes.format(collection.afterBytes()));
             if (!collection.problem().isEmpty()) {
                 out.printf("the collection is incomplete: %s%n", collection.problem());
             }
@@ -109,7 +110,7 @@ public final class GcCommand {
                             "collections",
                             stats.collections()
                                     + (stats.incomplete() == 0 ? "" : " (" + stats.incomplete() + " incomplete)"))
-                    .row("reclaimed", Units.bytes(stats.reclaimedBytes()))
+                    .row("reclaimed", Sizes.format(stats.reclaimedBytes()))
                     .row("time taken", seconds(stats.totalMs()));
             GuestGc.Summary last = stats.last();
             if (last != null) {
@@ -149,7 +150,7 @@ public final class GcCommand {
     }
 
     private static String outcome(GuestGc.Summary collection) {
-        return "reclaimed " + Units.bytes(collection.reclaimedBytes()) + " in " + seconds(collection.tookMs());
+        return "reclaimed " + Sizes.format(collection.reclaimedBytes()) + " in " + seconds(collection.tookMs());
     }
 
     private static String seconds(long ms) {

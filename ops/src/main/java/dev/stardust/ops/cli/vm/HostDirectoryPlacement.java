@@ -1,8 +1,8 @@
 package dev.stardust.ops.cli.vm;
 
 import dev.stardust.cluster.retry.RetryPolicy;
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.resource.FileMark;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Uploads;

@@ -3,9 +3,9 @@ package dev.stardust.ops.cli.vm;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.CliException;
-import dev.stardust.ops.cli.Units;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.support.ResultCommand;
 import dev.stardust.ops.cli.support.TextTable;
 import dev.stardust.ops.resource.Tiers;
@@ -71,7 +71,7 @@ public final class InspectCommand extends ResultCommand<JsonNode> {
                             .map(size -> size.getKey()
                                             .replace("chunkBytes", "chunks")
                                             .replace("Bytes", "") + "="
-                                    + Units.bytes(size.getValue().asLong()))
+                                    + Sizes.format(size.getValue().asLong()))
                             .collect(Collectors.joining("  ")));
         }
         if (!answer.path("devices").isEmpty()) {
@@ -107,7 +107,7 @@ public final class InspectCommand extends ResultCommand<JsonNode> {
                     .filter(figure -> figure.getValue().asLong() != 0)
                     .map(figure -> figure.getKey() + "="
                             + (figure.getKey().endsWith("bytes")
-                                    ? Units.bytes(figure.getValue().asLong())
+                                    ? Sizes.format(figure.getValue().asLong())
                                     : figure.getValue().asText()))
                     .collect(Collectors.joining("  "));
             table.row(device.path("name").asText(), faults(device), figures);

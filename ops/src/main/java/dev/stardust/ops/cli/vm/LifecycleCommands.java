@@ -1,10 +1,10 @@
 package dev.stardust.ops.cli.vm;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
+import dev.stardust.ops.apiclient.LegacyTexts;
 import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.cli.LegacyTexts;
 import dev.stardust.ops.cli.support.NameLoop;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.cli.support.StoppedStates;

@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.vm;
 
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.cli.support.NodeSupport;
 import dev.stardust.ops.cli.support.PointInTime;

@@ -1,6 +1,7 @@
 package dev.stardust.ops.cli.vm;
 
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.support.Bytes;
@@ -50,7 +51,7 @@ public final class MemoryCommand {
             for (Memories.Region each : regions) {
                 table.row(
                         each.name(),
-                        Units.bytes(each.sizeBytes()),
+                        Sizes.format(each.sizeBytes()),
                         each.mode(),
                         each.uid() + ":" + each.gid(),
                         Units.time(each.modified()));
@@ -74,14 +75,14 @@ public final class MemoryCommand {
         @Override
         protected void show(PrintWriter out, Memories.Status status) {
             Memories.Settings settings = status.settings();
-            TextTable table = new TextTable("volatile", Units.bytes(status.volatileBytes()))
+            TextTable table = new TextTable("volatile", Sizes.format(status.volatileBytes()))
                     .row(
                             "persistent",
-                            Units.bytes(status.persistentBytes()) + " (max "
-                                    + Units.bytes((long) settings.maxMib() << 20) + ")")
-                    .row("reserved", Units.bytes(status.reservedBytes()))
-                    .row("balloon", Units.bytes(status.balloonBytes()))
-                    .row("regions", status.regions() + ", using " + Units.bytes(status.usedBytes()))
+                            Sizes.format(status.persistentBytes()) + " (max "
+                                    + Sizes.format((long) settings.maxMib() << 20) + ")")
+                    .row("reserved", Sizes.format(status.reservedBytes()))
+                    .row("balloon", Sizes.format(status.balloonBytes()))
+                    .row("regions", status.regions() + ", using " + Sizes.format(status.usedBytes()))
                     .row(
                             "durability",
                             settings.durability() + ", saved every " + Units.duration(settings.saveEveryS() * 1000L))
@@ -91,9 +92,9 @@ public final class MemoryCommand {
                             "last save",
                             status.saved() == null
                                     ? "never"
-                                    : Units.time(status.saved()) + ", wrote " + Units.bytes(status.savedBytes()));
+                                    : Units.time(status.saved()) + ", wrote " + Sizes.format(status.savedBytes()));
             if (status.shutdownBytes() > 0) {
-                table.row("last shutdown", "wrote " + Units.bytes(status.shutdownBytes()));
+                table.row("last shutdown", "wrote " + Sizes.format(status.shutdownBytes()));
             }
             if (status.pending() != null) {
                 table.row("next start", status.pending());
@@ -197,7 +198,7 @@ public final class MemoryCommand {
 
         @Override
         protected void show(PrintWriter out, Memories.Status status) {
-            out.println("saved the persistent memory of " + vm + ": wrote " + Units.bytes(status.savedBytes()));
+            out.println("saved the persistent memory of " + vm + ": wrote " + Sizes.format(status.savedBytes()));
         }
     }
 

@@ -1,8 +1,8 @@
 package dev.stardust.ops.cli.vm;
 
 import dev.stardust.cluster.protocol.ErrorDetail;
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.cli.support.ResultCommand;
 import dev.stardust.ops.cli.support.RunErrors;

@@ -1,9 +1,9 @@
 package dev.stardust.ops.cli.vm;
 
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.Terminal;
-import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.cli.support.OutputOptions;
 import dev.stardust.ops.cli.support.TextTable;
@@ -189,7 +189,7 @@ public final class StatsCommand implements Callable<Integer> {
     }
 
     private static String size(Long bytes) {
-        return bytes == null ? "-" : Units.bytes(bytes);
+        return bytes == null ? "-" : Sizes.format(bytes);
     }
 
     private static long ofDisks(Device[] devices, String counter) {

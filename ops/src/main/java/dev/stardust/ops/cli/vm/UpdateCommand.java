@@ -1,6 +1,6 @@
 package dev.stardust.ops.cli.vm;
 
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.resource.Resizes;
 import dev.stardust.ops.resource.Resizes.Resized;
 import picocli.CommandLine.Command;

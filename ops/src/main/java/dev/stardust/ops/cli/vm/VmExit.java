@@ -3,8 +3,8 @@ package dev.stardust.ops.cli.vm;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.support.StoppedStates;
 import dev.stardust.ops.resource.Vms;
 

@@ -1,6 +1,6 @@
 package dev.stardust.ops.cli.vm;
 
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.resource.Guests;
 import java.nio.charset.StandardCharsets;
 import java.util.function.Consumer;

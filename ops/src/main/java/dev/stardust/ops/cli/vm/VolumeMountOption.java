@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.vm;
 
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;

@@ -4,9 +4,9 @@ import dev.stardust.chunk.format.TreeEntry;
 import dev.stardust.chunk.format.TreeImage;
 import dev.stardust.chunk.manifest.ImportResult;
 import dev.stardust.chunk.offline.LocalStore;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
-import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.support.OutputFile;
 import dev.stardust.ops.cli.support.Printable;
 import java.io.BufferedOutputStream;
@@ -87,10 +87,10 @@ public final class FilesCommand {
                             "%s: %d entries, %s in %d chunks, %d new, %s stored%n",
                             image,
                             local.files(image).names(),
-                            Units.bytes(result.sizeBytes()),
+                            Sizes.format(result.sizeBytes()),
                             result.chunks(),
                             result.newChunks(),
-                            Units.bytes(result.storedBytes()));
+                            Sizes.format(result.storedBytes()));
         }
     }
 

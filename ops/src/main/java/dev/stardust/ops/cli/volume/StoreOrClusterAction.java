@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.volume;
 
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.support.NodeOptions;
 import java.io.IOException;
 import picocli.CommandLine.Mixin;

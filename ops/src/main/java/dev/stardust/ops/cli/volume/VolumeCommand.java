@@ -3,11 +3,11 @@ package dev.stardust.ops.cli.volume;
 import dev.stardust.chunk.offline.ImageRecord;
 import dev.stardust.chunk.offline.LocalStore;
 import dev.stardust.chunk.offline.LocalVolumes;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.move.VolumeMoveCommand;
 import dev.stardust.ops.cli.support.Bytes;
 import dev.stardust.ops.cli.support.ResultCommand;
@@ -107,7 +107,7 @@ public final class VolumeCommand {
         @Override
         void act(LocalStore local) throws IOException {
             ImageRecord sealed = local.volumes().seal(name, image);
-            out().printf("%s: %s%n", sealed.name(), Units.bytes(sealed.sizeBytes()));
+            out().printf("%s: %s%n", sealed.name(), Sizes.format(sealed.sizeBytes()));
         }
     }
 
@@ -202,7 +202,7 @@ public final class VolumeCommand {
             LocalVolumes volumes = local.volumes();
             loop.printEach(
                     names == null ? volumes.names() : names,
-                    name -> name + ": " + Units.bytes(volumes.deduplicate(name)) + " moved");
+                    name -> name + ": " + Sizes.format(volumes.deduplicate(name)) + " moved");
         }
     }
 

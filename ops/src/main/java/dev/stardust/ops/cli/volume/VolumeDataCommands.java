@@ -4,12 +4,12 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import dev.stardust.chunk.offline.LocalStore;
 import dev.stardust.chunk.offline.VolumeStreams;
 import dev.stardust.chunk.volume.LayeredVolume;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.ByteProgress;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.support.Bytes;
 import dev.stardust.ops.cli.support.OutputOptions;
 import dev.stardust.ops.resource.Bundles;
@@ -123,7 +123,7 @@ final class VolumeDataCommands {
                             CliException.USAGE,
                             "--offset is outside volume " + name + ", which has " + volume.sizeBytes() + " bytes");
                 }
-                out().printf("%s written%n", Units.bytes(VolumeStreams.write(volume, offset, from)));
+                out().printf("%s written%n", Sizes.format(VolumeStreams.write(volume, offset, from)));
             }
         }
     }

@@ -5,8 +5,9 @@ import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.chunk.offline.LocalStore;
 import dev.stardust.chunk.offline.VolumeInfo;
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.support.Bytes;
 import dev.stardust.ops.cli.support.ResultCommand;
@@ -243,7 +244,7 @@ final class VolumeListCommands {
                 table.row(
                         each.path("name").asText(),
                         Units.time(each.path("made").asText()),
-                        Units.bytes(each.path("sizeBytes").asLong()),
+                        Sizes.format(each.path("sizeBytes").asLong()),
                         each.path("earlierVolume").asBoolean() ? "earlier volume" : "");
             }
             table.print(out);
@@ -258,7 +259,7 @@ final class VolumeListCommands {
                 table.row(
                         v.path("name").asText(),
                         v.path("host").asText(),
-                        Units.bytes(v.path("sizeBytes").asLong()),
+                        Sizes.format(v.path("sizeBytes").asLong()),
                         vms.toString(),
                         v.path("durability").asText("-"),
                         v.at("/copies/state").asText("-"),
@@ -275,11 +276,11 @@ final class VolumeListCommands {
                 String image = v.path("image").asText();
                 table.row(
                         v.path("name").asText(),
-                        Units.bytes(v.path("sizeBytes").asLong()),
+                        Sizes.format(v.path("sizeBytes").asLong()),
                         image.isEmpty() ? "-" : image,
                         v.path("layers").asText(),
-                        Units.bytes(v.path("ownBytes").asLong()),
-                        Units.bytes(v.path("deltaBytes").asLong()));
+                        Sizes.format(v.path("ownBytes").asLong()),
+                        Sizes.format(v.path("deltaBytes").asLong()));
             }
             table.print(out);
         }

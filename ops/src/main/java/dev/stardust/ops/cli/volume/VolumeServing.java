@@ -4,7 +4,7 @@ import dev.stardust.chunk.volume.Volume;
 import dev.stardust.cluster.background.ShutdownHook;
 import dev.stardust.hypervisor.nbd.NbdExport;
 import dev.stardust.hypervisor.nbd.NbdServer;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.vm.disk.VolumeBlockBackend;
 import java.io.IOException;
 import java.io.PrintWriter;

@@ -1,6 +1,6 @@
 package dev.stardust.ops.cli.volume;
 
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.cli.support.ResultCommand;
 import dev.stardust.ops.resource.Volumes;

@@ -3,7 +3,7 @@ package dev.stardust.ops.cli.guest;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.CliException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;

@@ -3,7 +3,7 @@ package dev.stardust.ops.cli.guest;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.root.CliRun;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

@@ -7,7 +7,7 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.api.ApiServer;
 import dev.stardust.ops.api.Routes;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.root.CliRun;
 import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.resource.Guests;

@@ -2,7 +2,7 @@ package dev.stardust.ops.cli.node;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.launch.NodeAddressFile;
 import dev.stardust.ops.launch.ProductVersion;

@@ -2,7 +2,7 @@ package dev.stardust.ops.cli.node;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.resource.Networks.Host;
 import dev.stardust.ops.resource.Networks.Probe;
 import dev.stardust.ops.resource.Networks.Problem;

@@ -4,8 +4,8 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.Main;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;

@@ -3,7 +3,7 @@ package dev.stardust.ops.cli.root;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.CliException;
 import org.junit.jupiter.api.Test;
 
 class HelpCommandTest {

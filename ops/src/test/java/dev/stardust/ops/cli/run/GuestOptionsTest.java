@@ -3,7 +3,7 @@ package dev.stardust.ops.cli.run;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.root.CliRun;
 import dev.stardust.ops.cli.terminal.GuestSessions;
 import dev.stardust.ops.cli.vm.WholeCpus;

@@ -5,7 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.network.NetworkOption;
 import dev.stardust.ops.cli.root.CliRun;
 import dev.stardust.ops.cli.vm.DiskOption;

@@ -3,7 +3,7 @@ package dev.stardust.ops.cli.support;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.CliException;
 import java.time.Clock;
 import java.time.Instant;
 import java.time.ZoneOffset;

@@ -3,8 +3,8 @@ package dev.stardust.ops.cli.support;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;

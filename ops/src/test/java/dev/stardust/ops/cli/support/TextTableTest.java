@@ -2,6 +2,7 @@ package dev.stardust.ops.cli.support;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import dev.stardust.cluster.text.Sizes;
 import dev.stardust.ops.cli.Units;
 import java.io.PrintWriter;
 import java.io.StringWriter;
@@ -24,7 +25,7 @@ final class TextTableTest {
         assertEquals("59s", Units.duration(59_999));
         assertEquals("1m1s", Units.duration(61_000));
         assertEquals("2h3m", Units.duration((2 * 3600 + 3 * 60) * 1000L));
-        assertEquals("1.5 KiB", Units.bytes(1536));
-        assertEquals("512.0 MiB", Units.bytes(512L << 20));
+        assertEquals("1.5 KiB", Sizes.format(1536));
+        assertEquals("512.0 MiB", Sizes.format(512L << 20));
     }
 }

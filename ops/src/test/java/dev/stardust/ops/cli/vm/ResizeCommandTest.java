@@ -3,8 +3,8 @@ package dev.stardust.ops.cli.vm;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.stardust.cluster.protocol.ErrorDetail;
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.root.CliRun;
 import dev.stardust.ops.resource.Resizes;
 import java.util.Map;

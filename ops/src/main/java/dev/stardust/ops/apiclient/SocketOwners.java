@@ -1,4 +1,4 @@
-package dev.stardust.ops.cli.support;
+package dev.stardust.ops.apiclient;
 
 import dev.stardust.chunk.file.ProcessUser;
 import java.io.BufferedReader;
@@ -34,7 +34,7 @@ public final class SocketOwners {
      * Returns whether a user other than root and {@code user} listens on a port, on any address. While a node is stopped,
      * any user can listen on its port, and would then receive the token.
      */
-    static boolean hasForeignListener(int port, int user) throws IOException {
+    public static boolean hasForeignListener(int port, int user) throws IOException {
         return find(port, 0).stream().anyMatch(owner -> owner != 0 && owner != Integer.toUnsignedLong(user));
     }
 

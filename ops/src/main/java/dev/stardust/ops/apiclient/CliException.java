@@ -1,4 +1,4 @@
-package dev.stardust.ops.cli;
+package dev.stardust.ops.apiclient;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.cluster.protocol.ErrorDetail;
@@ -43,7 +43,7 @@ public final class CliException extends RuntimeException {
         this(exitCode, message, cause, ErrorDetail.Kind.OTHER.detail());
     }
 
-    CliException(int exitCode, String message, IOException cause, ErrorDetail detail) {
+    public CliException(int exitCode, String message, IOException cause, ErrorDetail detail) {
         super(message, cause);
         this.exitCode = exitCode;
         this.detail = detail;

@@ -1,4 +1,4 @@
-package dev.stardust.ops.cli;
+package dev.stardust.ops.apiclient;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.cluster.protocol.ErrorDetail;

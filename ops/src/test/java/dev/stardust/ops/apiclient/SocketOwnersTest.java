@@ -1,4 +1,4 @@
-package dev.stardust.ops.cli.support;
+package dev.stardust.ops.apiclient;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
