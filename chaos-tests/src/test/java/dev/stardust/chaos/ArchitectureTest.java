@@ -185,10 +185,10 @@ class ArchitectureTest {
 
     static final ArchRule THE_CLIENT_USES_ONLY_JACKSON = noClasses()
             .that()
-            .resideInAPackage("dev.stardust.ops.client")
+            .resideInAPackage("dev.stardust.ops.client..")
             .should()
             .dependOnClassesThat(resideOutsideOfPackages(
-                    "dev.stardust.ops.client", "java..", "javax.net..", "com.fasterxml.jackson.."));
+                    "dev.stardust.ops.client..", "java..", "javax.net..", "com.fasterxml.jackson.."));
 
     static final ArchRule THE_COMMAND_LINE_LOADS_NO_CLUSTER = noClasses()
             .that()
@@ -232,6 +232,7 @@ class ArchitectureTest {
                                     "dev.stardust.cluster.background..",
                                     "dev.stardust.cluster.retry..",
                                     "dev.stardust.cluster.file..",
+                                    "dev.stardust.cluster.text..",
                                     // Parses bucket URLs.
                                     "dev.stardust.chunk.s3..",
                                     // The token and the lock in a node's data directory.
@@ -239,6 +240,7 @@ class ArchitectureTest {
                                     // Backups.
                                     "dev.stardust.chunk.file..",
                                     "dev.stardust.ops.cli..",
+                                    "dev.stardust.ops.apiclient..",
                                     // The API's request and response types.
                                     "dev.stardust.ops.resource..",
                                     // Builds images, copies files and starts local nodes.
@@ -254,6 +256,14 @@ class ArchitectureTest {
                                     "dev.stardust.ops.setup..",
                                     "dev.stardust.ops.demo..",
                                     "dev.stardust.ops.launch.."))));
+
+    /** The demo is a command, which drives other commands. */
+    static final ArchRule NODE_CODE_USES_NO_COMMAND_LINE = noClasses()
+            .that()
+            .resideOutsideOfPackages("dev.stardust.ops.cli..", "dev.stardust.ops.demo..", "dev.stardust.chaos..")
+            .should()
+            .dependOnClassesThat()
+            .resideInAPackage("dev.stardust.ops.cli..");
 
     static final ArchRule DELAYS_USE_THE_SHARED_TIMER = noClasses()
             .should()

@@ -1,11 +1,9 @@
 package dev.stardust.ops.cli;
 
-import java.util.Locale;
-import java.util.Map;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
+import dev.stardust.cluster.text.Durations;
+import dev.stardust.ops.apiclient.CliException;
 
-/** Formats sizes and durations for display, and parses duration options. */
+/** Formats durations and times for display, and parses duration options. */
 public final class Units {
     private Units() {}
 
@@ -24,30 +22,11 @@ public final class Units {
         return s < 86_400 ? s / 3600 + "h" + s % 3600 / 60 + "m" : s / 86_400 + "d" + s % 86_400 / 3600 + "h";
     }
 
-    /** Bytes in the largest unit that keeps them at least 1, powers of 1024. */
-    public static String bytes(long bytes) {
-        if (bytes < 1024) {
-            return bytes + " B";
-        }
-        double value = bytes;
-        String[] units = {"KiB", "MiB", "GiB", "TiB"};
-        int unit = -1;
-        while (value >= 1024 && unit < units.length - 1) {
-            value /= 1024;
-            unit++;
-        }
-        return String.format(Locale.ROOT, "%.1f %s", value, units[unit]);
-    }
-
     /** Parses a duration such as {@code 90s}. {@code option} is named in the error message. */
     public static int seconds(String option, String text) {
-        Matcher time = Pattern.compile("([0-9]{1,5})([smhd])").matcher(text);
-        if (!time.matches()) {
-            throw new CliException(
-                    CliException.USAGE, option + " must be a duration like 90s, 10m or 1h, not '" + text + "'");
-        }
-        long unit = Map.of("m", 60, "h", 3600, "d", 86_400).getOrDefault(time.group(2), 1);
-        return (int) Math.min(Integer.MAX_VALUE, Integer.parseInt(time.group(1)) * unit);
+        return Durations.seconds(text)
+                .orElseThrow(() -> new CliException(
+                        CliException.USAGE, option + " must be a duration like 90s, 10m or 1h, not '" + text + "'"));
     }
 
     /** Formats an ISO 8601 timestamp for display. */

@@ -1,8 +1,9 @@
 package dev.stardust.vm.actor;
 
-import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.cluster.protocol.ClusterMessage;
-import dev.stardust.cluster.protocol.ErrorCode;
-import java.util.Map;
-import org.apache.pekko.actor.typed.ActorRef;
-}
+/**
+ * Asks a host whether it can read the secrets of a VM, which need not exist yet.
+ *
+ * @param files the path of each secret, by name
+ */
+public record SecretCheck(String vm, Map<String, String> files, ActorRef<VmReply> replyTo)
+        implements HostActor.Command, ClusterMessage {}

@@ -2,7 +2,7 @@ package dev.stardust.ops.cli.access;
 
 import dev.stardust.cluster.security.Grants;
 import dev.stardust.cluster.security.NamedToken;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.cli.CliContext;
 import dev.stardust.ops.cli.Units;
 import dev.stardust.ops.cli.support.EachNameCommand;

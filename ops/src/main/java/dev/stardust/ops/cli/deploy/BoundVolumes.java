@@ -1,8 +1,8 @@
 package dev.stardust.ops.cli.deploy;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.CliException;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.cli.support.DeployedCopies;
 import dev.stardust.ops.cli.support.Printable;
@@ -233,7 +233,7 @@ final class BoundVolumes {
             JsonNode there = client.get("/vms/" + ApiClient.escape(vm));
             if (!Set.of("stopped", "ended", "failed")
                     .contains(there.path("state").asText())) {
-                LifecycleCommands.stop(client, vm, there);
+                LifecycleCommands.stop(client, vm);
             }
         }
         if (missing().stream().anyMatch(name -> all().get(name).isFile())) {

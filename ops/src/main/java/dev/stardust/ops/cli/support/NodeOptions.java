@@ -2,9 +2,12 @@ package dev.stardust.ops.cli.support;
 
 import dev.stardust.chunk.http.Proxies;
 import dev.stardust.cluster.security.Trust;
-import dev.stardust.ops.cli.ApiClient;
+import dev.stardust.cluster.text.EncodedText;
+import dev.stardust.cluster.text.TextEncodingException;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
+import dev.stardust.ops.apiclient.SocketOwners;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.DataFolder;
 import dev.stardust.ops.launch.NodeAddressFile;
 import dev.stardust.ops.launch.TokenFile;
@@ -16,7 +19,6 @@ import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.URI;
 import java.net.UnknownHostException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -84,13 +86,6 @@ public final class NodeOptions {
                         .map(Contexts::existing);
     }
 
-    /** Reads a token as editors and shells save it: with a byte order mark, or as UTF-16. */
-    public static String tokenIn(byte[] file) {
-        return new String(file, StandardCharsets.UTF_8)
-                .replaceAll("[\\x00\\uFEFF\\uFFFD]", "")
-                .strip();
-    }
-
     /** Whether commands without options use this node and token. */
     public static boolean defaultsTo(String address, Path tokenFile) {
         return (isSetByVariables() || Contexts.current().equals(Contexts.LOCAL))
@@ -151,10 +146,17 @@ public final class NodeOptions {
     }
 
     public ApiClient client() {
+        ApiClient client = newClient();
+        // A killed or suspended command sends nothing.
+        CliContext.current().launcher().ifPresent(launcher -> client.checkingBeforeRequests(launcher::ping));
+        return client;
+    }
+
+    private ApiClient newClient() {
         Optional<Path> context = context();
         if (context.isPresent()) {
             return ofContext(Contexts.read(context.get().resolve("node")), context.get())
-                    .client();
+                    .newClient();
         }
         String named = node != null ? node : defaultNode();
         boolean asked = named.startsWith(HTTPS);
@@ -266,7 +268,9 @@ public final class NodeOptions {
 
     private static String token(Path file) {
         try {
-            return Files.exists(file) ? tokenIn(Files.readAllBytes(file)) : "";
+            return Files.exists(file) ? EncodedText.read(file).strip() : "";
+        } catch (TextEncodingException e) {
+            throw new CliException(CliException.REFUSED, "the token file " + e.getMessage());
         } catch (IOException e) {
             throw new CliException(CliException.REFUSED, "cannot read the token file " + file + ": " + e.getMessage());
         }

@@ -1,8 +1,8 @@
 package dev.stardust.ops.cli.vm;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.ops.cli.ApiClient;
-import dev.stardust.ops.cli.Units;
+import dev.stardust.cluster.text.Sizes;
+import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.cli.network.NetworkOption;
 import dev.stardust.ops.cli.support.ResultCommand;
 import dev.stardust.ops.cli.support.TextTable;
@@ -69,7 +69,7 @@ public final class DeviceCommand {
 
         private JsonNode newDisk() {
             Map<String, Object> fields = DiskOption.parse(disk);
-            if (fields.get("image").toString().matches("(?i)[0-9.]+ ?([kmgt]i?b?)?")) {
+            if (Sizes.mib(fields.get("image").toString()).isPresent()) {
                 fields.put("size", fields.remove("image"));
             }
             return ApiClient.JSON.valueToTree(fields);
@@ -142,7 +142,7 @@ public final class DeviceCommand {
                         device.name(),
                         device.type(),
                         (device.attached() ? "attached" : "detached") + (device.readOnly() ? ", read-only" : ""),
-                        device.sizeBytes() == null ? null : Units.bytes(device.sizeBytes()),
+                        device.sizeBytes() == null ? null : Sizes.format(device.sizeBytes()),
                         device.source(),
                         device.path());
             }

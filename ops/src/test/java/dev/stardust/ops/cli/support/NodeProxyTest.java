@@ -7,8 +7,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.sun.net.httpserver.HttpServer;
 import dev.stardust.cluster.security.Authority;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.CliException;
 import dev.stardust.ops.cli.Main;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -62,6 +62,19 @@ class NodeProxyTest {
                 dir.resolve("authority.pem"),
                 Authority.make("test", Instant.now()).publicText());
         assertEquals(Optional.empty(), allowed.client().browserOrigin());
+    }
+
+    @Test
+    void aTokenFileInUtf16NeedsAByteOrderMark() throws IOException {
+        Path token = Files.writeString(dir.resolve("token"), "\uFEFFsecret\r\n", StandardCharsets.UTF_16LE);
+        NodeOptions options = new NodeOptions("127.0.0.1:7700", token);
+        assertEquals("127.0.0.1:7700", options.client().address()); // Creating a client sends nothing.
+
+        Files.writeString(token, "secret", StandardCharsets.UTF_16LE);
+        assertEquals(
+                "the token file " + token
+                        + " is not UTF-8 text (it has zero bytes, like UTF-16 without a byte order mark): save it as UTF-8",
+                assertThrows(CliException.class, options::client).getMessage());
     }
 
     @Test
