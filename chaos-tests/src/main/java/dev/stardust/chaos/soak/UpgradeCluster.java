@@ -112,6 +112,12 @@ final class UpgradeCluster implements AutoCloseable {
         return runWith(nodes.tokenFile(), asked, arguments);
     }
 
+    /** Like {@link #run}, with the current CLI. */
+    String runCurrent(Member asked, String... arguments) {
+        return External.run(
+                Version.COMMAND_S, onHost(asked.name(), Version.today().command(asked, nodes.tokenFile(), arguments)));
+    }
+
     String runWith(Path tokenFile, Member asked, String... arguments) {
         return External.run(
                 Version.COMMAND_S,

@@ -197,6 +197,10 @@ final class UpgradeCommand implements Callable<Integer>, Need.Declared {
             cluster.requireRefusedUpgrade(third, "Stardust 0.3 or older runs on node-1, node-2");
             writer.requireProgress(third);
         });
+        step(
+                "the current CLI changes nothing",
+                () -> UpgradeCluster.requireRefusal(
+                        "runs Stardust 0.3 or older", () -> cluster.runCurrent(first, "rm", "--force", LAYERED)));
         step("stop the cluster and upgrade it", () -> {
             writer.stop(first);
             cluster.upgrade(first, second, third);

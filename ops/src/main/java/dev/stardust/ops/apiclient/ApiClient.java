@@ -58,6 +58,8 @@ public final class ApiClient {
     private volatile Supplier<String> tokenSource = () -> token;
     private volatile Runnable beforeRequest = () -> {};
 
+    private volatile Runnable beforeChanges = () -> {};
+
     /** Set once the node has sent a binary response, which shows that it also accepts binary requests. */
     private volatile boolean takesPlain;
 
@@ -122,6 +124,16 @@ public final class ApiClient {
         return this;
     }
 
+    /** Makes the client run {@code check} before its first request that changes something, unless that only stops a VM. */
+    public void checkBeforeChanges(Runnable check) {
+        beforeChanges = check;
+    }
+
+    private void checkOnce() {
+        beforeChanges.run();
+        beforeChanges = () -> {};
+    }
+
     public boolean hasNamedToken() {
         return NamedToken.parse(token).isPresent();
     }
@@ -149,6 +161,9 @@ public final class ApiClient {
     /** Returns the raw JSON response. For a long-running operation, the response identifies the job. */
     public <Q> JsonNode tree(Operation<Q, ?> operation, Q body, String query, String... words) {
         String path = operation.path();
+        if (operation.audited() && !path.endsWith("stop") && !path.endsWith("/shut-down")) {
+            checkOnce();
+        }
         for (String word : words) {
             if (word.isEmpty() && path.contains("{")) { // The path would name the whole collection.
                 throw new CliException(
@@ -184,7 +199,7 @@ public final class ApiClient {
         }
     }
 
-    /** The payload limit per request in bytes. It is higher for binary requests, which older nodes do not support. */
+    /** The payload limit per request in bytes. It is higher for binary requests. */
     public int maxPayloadBytes() {
         return takesPlain ? PLAIN_BYTES : JSON_BYTES;
     }
@@ -210,6 +225,7 @@ public final class ApiClient {
 
     /** POST of a text, with headers. */
     public JsonNode postText(String path, String body, Map<String, String> headers) {
+        checkOnce();
         return json(request("POST", path, body.getBytes(StandardCharsets.UTF_8), headers)
                 .bytes());
     }

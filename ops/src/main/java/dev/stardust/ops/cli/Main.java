@@ -1,5 +1,7 @@
 package dev.stardust.ops.cli;
 
+import dev.stardust.ops.cli.resident.ResidentStarter;
+import dev.stardust.ops.cli.root.RootCommand;
 import java.util.Arrays;
 import java.util.Set;
 
@@ -11,17 +13,6 @@ public final class Main {
     /** Commands that can work on a local chunk store. */
     private static final Set<String> WITH_STORES = Set.of("image", "volume", "files");
 
-    private static final Dispatcher DISPATCHER = loadDispatcher();
-
-    /** Runs the commands, which are in the subpackages. */
-    public interface Dispatcher {
-        /** Runs one command and returns its exit code. */
-        int run(String... args);
-
-        /** Runs after the command for which this JVM was started. */
-        void beforeExit(String... typed);
-    }
-
     private Main() {}
 
     /** Runs one command and exits: 2 for a usage error, 3 not found, 4 conflict, 5 timeout, 6 refused. */
@@ -29,7 +20,7 @@ public final class Main {
         String[] typed = CallerInput.arguments(decoded);
         configureParser();
         int code = runTyped(typed);
-        DISPATCHER.beforeExit(typed);
+        ResidentStarter.after(typed);
         System.exit(code);
     }
 
@@ -60,22 +51,6 @@ public final class Main {
 
     /** Runs one command in this process and returns its exit code. */
     public static int run(String... args) {
-        return DISPATCHER.run(args);
-    }
-
-    /**
-     * Loads the class by name, because the commands depend on this package, and its released types cannot move. A
-     * {@code ServiceLoader} would search the class path at each start.
-     */
-    private static Dispatcher loadDispatcher() {
-        try {
-            var constructor = Class.forName("dev.stardust.ops.cli.root.RootCommand")
-                    .asSubclass(Dispatcher.class)
-                    .getDeclaredConstructor();
-            constructor.setAccessible(true);
-            return constructor.newInstance();
-        } catch (ReflectiveOperationException e) {
-            throw new IllegalStateException("cannot load the commands: reinstall Stardust", e);
-        }
+        return RootCommand.run(args);
     }
 }

@@ -18,9 +18,11 @@ import dev.stardust.scheduler.actor.Move;
 import dev.stardust.scheduler.actor.MoveOffline;
 import dev.stardust.scheduler.actor.Promote;
 import dev.stardust.scheduler.actor.Remove;
+import dev.stardust.scheduler.actor.RequestProgress;
 import dev.stardust.scheduler.actor.Resize;
 import dev.stardust.scheduler.actor.RestoreDeployment;
 import dev.stardust.scheduler.actor.Scheduler;
+import dev.stardust.scheduler.actor.SchedulerResponse;
 import dev.stardust.scheduler.actor.SnapshotDeployment;
 import dev.stardust.scheduler.collect.HostCollection;
 import dev.stardust.vm.actor.BarrierRequest;
@@ -96,9 +98,9 @@ public final class NodeWireTypes {
                 .register("scheduler.move", 1, Move.class)
                 .register("scheduler.resize", 1, Resize.class)
                 .register("scheduler.remove", 1, Remove.class)
-                .register("scheduler.decided", 1, Scheduler.Decided.class)
+                .register("scheduler.decided", 1, SchedulerResponse.class)
                 .register("scheduler.follow", 1, Scheduler.Follow.class)
-                .register("scheduler.progress", 1, Scheduler.Progress.class)
+                .register("scheduler.progress", 1, RequestProgress.class)
                 .register("tiers.query", 1, TierQueries.Query.class)
                 .register("tiers.response", 1, TierQueries.Response.class)
                 .register("checks.query", 1, StoreChecks.Query.class)

@@ -10,7 +10,7 @@ import java.util.concurrent.CompletableFuture;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /** A scheduler request to delete the steps that a large deploy has left behind. It never leaves the leader. */
-record DeleteSteps(ActorRef<Scheduler.Decided> replyTo) implements SchedulerRequest {
+record DeleteSteps(ActorRef<SchedulerResponse> replyTo) implements SchedulerRequest {
     @Override
     public WishPlan plan(Picture picture) {
         List<Op> ops = LargeRollout.withLeftovers(picture)

@@ -34,7 +34,7 @@ public record Deploy(
         byte[] packedVms,
         DeployOptions options,
         @JsonInclude(JsonInclude.Include.NON_NULL) StopCause stopped,
-        ActorRef<Scheduler.Decided> replyTo,
+        ActorRef<SchedulerResponse> replyTo,
         @JsonInclude(JsonInclude.Include.NON_NULL) Part part)
         implements SchedulerRequest, ClusterMessage {
     private static final Duration ADD_TIMEOUT = Duration.ofMinutes(1);
@@ -48,17 +48,17 @@ public record Deploy(
             byte[] packedVms,
             DeployOptions options,
             StopCause stopped,
-            ActorRef<Scheduler.Decided> replyTo) {
+            ActorRef<SchedulerResponse> replyTo) {
         this(deployment, packedVms, options, stopped, replyTo, null);
     }
 
     /** A request that starts its VMs. */
-    public Deploy(String deployment, byte[] packedVms, DeployOptions options, ActorRef<Scheduler.Decided> replyTo) {
+    public Deploy(String deployment, byte[] packedVms, DeployOptions options, ActorRef<SchedulerResponse> replyTo) {
         this(deployment, packedVms, options, null, replyTo);
     }
 
     /** Creates the request that adds a VM from a backup. With a cause, the VM stays stopped. */
-    public static Deploy ofRestored(VmEntry vm, StopCause stopped, ActorRef<Scheduler.Decided> replyTo) {
+    public static Deploy ofRestored(VmEntry vm, StopCause stopped, ActorRef<SchedulerResponse> replyTo) {
         return new Deploy(
                 "", CompressedVmList.of(List.of(vm)), new DeployOptions(false, Set.of(), true), stopped, replyTo);
     }
@@ -68,8 +68,13 @@ public record Deploy(
      * message size limit.
      */
     public static Deploy of(
-            String deployment, List<VmEntry> vms, DeployOptions options, ActorRef<Scheduler.Decided> replyTo) {
+            String deployment, List<VmEntry> vms, DeployOptions options, ActorRef<SchedulerResponse> replyTo) {
         return new Deploy(deployment, CompressedVmList.of(vms), options, replyTo);
+    }
+
+    @Override
+    public boolean reserves() {
+        return true;
     }
 
     @Override

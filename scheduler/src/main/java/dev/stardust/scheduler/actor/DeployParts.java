@@ -32,7 +32,7 @@ final class DeployParts {
     private final Map<String, Upload> uploads = new HashMap<>();
 
     /** Returns the messages of a deploy. Each must have its response before the next is sent. */
-    static List<Function<ActorRef<Scheduler.Decided>, Scheduler.Command>> split(
+    static List<Function<ActorRef<SchedulerResponse>, SchedulerCommand>> split(
             String deployment, List<VmEntry> vms, DeployOptions options) {
         byte[] packedVms = CompressedVmList.of(vms);
         if (packedVms.length + Json.write(options).getBytes(StandardCharsets.UTF_8).length <= MAX_MESSAGE_BYTES) {
@@ -48,7 +48,7 @@ final class DeployParts {
         int size = all.length / count + 1;
         String upload = UUID.randomUUID().toString();
         return IntStream.range(0, count)
-                .<Function<ActorRef<Scheduler.Decided>, Scheduler.Command>>mapToObj(i -> replyTo -> new Deploy(
+                .<Function<ActorRef<SchedulerResponse>, SchedulerCommand>>mapToObj(i -> replyTo -> new Deploy(
                         deployment,
                         Arrays.copyOfRange(all, i * size, Math.min(all.length, (i + 1) * size)),
                         DeployOptions.CAREFUL,

@@ -15,7 +15,7 @@ import org.apache.pekko.actor.typed.ActorRef;
  * A scheduler request to reassign the failover-enabled VMs of dead hosts. Each new host starts its VMs when it sees the
  * assignment in the cluster state.
  */
-record Failover(long term, EventLog events, ActorRef<Scheduler.Decided> replyTo) implements SchedulerRequest {
+record Failover(long term, EventLog events, ActorRef<SchedulerResponse> replyTo) implements SchedulerRequest {
     /** Whether any VM can fail over now. */
     static boolean isDue(Picture picture) {
         return picture.living().size() < picture.hosts().size()

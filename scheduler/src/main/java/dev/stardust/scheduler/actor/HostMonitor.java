@@ -20,7 +20,7 @@ final class HostMonitor {
     private final SilentHosts silentHosts;
     private final EventLog events;
     private final HostEventLogger hostEvents;
-    private final ActorRef<Scheduler.Decided> nobody;
+    private final ActorRef<SchedulerResponse> nobody;
 
     /** The last cluster state in which no VM needed a failover. */
     private Picture checked;
@@ -30,7 +30,7 @@ final class HostMonitor {
             RequestQueue queue,
             SilentHosts silentHosts,
             EventLog events,
-            ActorRef<Scheduler.Decided> nobody) {
+            ActorRef<SchedulerResponse> nobody) {
         this.catalog = catalog;
         this.queue = queue;
         this.silentHosts = silentHosts;

@@ -10,7 +10,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Queues the deploys, restores and resizes that are stored in the cluster state, but that this leader is not running. */
-record InterruptedRequests(Catalog catalog, RequestQueue queue, EventLog events, ActorRef<Scheduler.Decided> nobody) {
+record InterruptedRequests(Catalog catalog, RequestQueue queue, EventLog events, ActorRef<SchedulerResponse> nobody) {
     private static final Logger LOG = LoggerFactory.getLogger(InterruptedRequests.class);
 
     void tick() {

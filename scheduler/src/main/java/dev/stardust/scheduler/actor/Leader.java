@@ -6,8 +6,6 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;
-import dev.stardust.scheduler.actor.Scheduler.Decided;
-import dev.stardust.scheduler.actor.Scheduler.Progress;
 import dev.stardust.scheduler.host.HostWatch;
 import dev.stardust.scheduler.host.HostWatch.HostGone;
 import dev.stardust.scheduler.move.MoveStep;
@@ -38,7 +36,7 @@ public final class Leader {
     private static final RetryPolicy HANDOVER = RetryPolicy.everyMs(500).withinSeconds(45);
 
     /** A decision, and the id of the host that made it. */
-    public record Decision(String host, Decided decided) {}
+    public record Decision(String host, SchedulerResponse decided) {}
 
     private final Supplier<Optional<String>> leader;
     private final Hosts hosts;
@@ -57,7 +55,8 @@ public final class Leader {
      * Submits a request. The stage completes when a short request is done, or when a long one is accepted. It fails
      * with the reason if the request is refused.
      */
-    public CompletionStage<Decision> decide(String what, Function<ActorRef<Decided>, Scheduler.Command> request) {
+    public CompletionStage<Decision> decide(
+            String what, Function<ActorRef<SchedulerResponse>, SchedulerCommand> request) {
         return decide(() -> ask(leader.get().orElse(""), what, request));
     }
 
@@ -74,7 +73,7 @@ public final class Leader {
     }
 
     private CompletionStage<Decision> send(
-            String host, String deployment, List<Function<ActorRef<Decided>, Scheduler.Command>> parts) {
+            String host, String deployment, List<Function<ActorRef<SchedulerResponse>, SchedulerCommand>> parts) {
         return ask(host, "deploying", parts.get(0)).thenCompose(decision -> {
             if (decision == null || decision.decided().code() != null || parts.size() == 1) {
                 return CompletableFuture.completedStage(decision);
@@ -92,7 +91,7 @@ public final class Leader {
                         "the cluster has no leader: check that a majority of the voters is running, with 'stardust"
                                 + " node ls'");
             }
-            Decided decided = decision.decided();
+            SchedulerResponse decided = decision.decided();
             if (decided.code() != null) {
                 throw new ClusterException(decided.code(), decided.message());
             }
@@ -105,7 +104,7 @@ public final class Leader {
      * without acting on it.
      */
     private CompletionStage<Decision> ask(
-            String host, String what, Function<ActorRef<Decided>, Scheduler.Command> request) {
+            String host, String what, Function<ActorRef<SchedulerResponse>, SchedulerCommand> request) {
         return host.isEmpty()
                 ? CompletableFuture.completedFuture(null)
                 : watching(host, what, hosts.ask(host, Scheduler.NAME, DECISION_TIMEOUT, what, request))
@@ -113,7 +112,8 @@ public final class Leader {
     }
 
     /** The request is not repeated, because the leader may have acted on it. The failure's cause is a {@link HostGone}. */
-    private CompletionStage<Decided> watching(String host, String what, CompletionStage<Decided> response) {
+    private CompletionStage<SchedulerResponse> watching(
+            String host, String what, CompletionStage<SchedulerResponse> response) {
         Picture asked = catalog == null ? null : catalog.now();
         if (asked == null || !asked.living().contains(host)) { // Regaining its lease would count as a restart.
             return response;
@@ -130,7 +130,7 @@ public final class Leader {
     }
 
     /** Polls the host that accepted a request until the work has finished. Fails with the reason if the work failed. */
-    public CompletionStage<Void> follow(Decision decision, Consumer<Progress> listener) {
+    public CompletionStage<Void> follow(Decision decision, Consumer<RequestProgress> listener) {
         return follow(decision, listener, () -> false);
     }
 
@@ -139,7 +139,7 @@ public final class Leader {
      *
      * @param stored whether the work is stored in the cluster state, so that the next leader will resume it
      */
-    public CompletionStage<Void> follow(Decision decision, Consumer<Progress> listener, BooleanSupplier stored) {
+    public CompletionStage<Void> follow(Decision decision, Consumer<RequestProgress> listener, BooleanSupplier stored) {
         return follow(
                 decision,
                 listener,
@@ -155,20 +155,23 @@ public final class Leader {
      * @param lost returns the error for a leader that went down, given whether the work is still stored
      */
     public CompletionStage<Void> follow(
-            Decision decision, Consumer<Progress> listener, BooleanSupplier stored, Function<Boolean, String> lost) {
+            Decision decision,
+            Consumer<RequestProgress> listener,
+            BooleanSupplier stored,
+            Function<Boolean, String> lost) {
         return follow(decision, listener, stored, lost, 0, HANDOVER.start());
     }
 
     private CompletionStage<Void> follow(
             Decision decision,
-            Consumer<Progress> listener,
+            Consumer<RequestProgress> listener,
             BooleanSupplier stored,
             Function<Boolean, String> lost,
             int unanswered,
             Retry handover) {
         // Limits the polling rate.
         CompletionStage<Void> due = Hosts.later(FOLLOW_EVERY, () -> CompletableFuture.completedStage(null));
-        return hosts.<Scheduler.Command, Progress>ask(
+        return hosts.<SchedulerCommand, RequestProgress>ask(
                         decision.host(),
                         Scheduler.NAME,
                         FOLLOW_TIMEOUT,

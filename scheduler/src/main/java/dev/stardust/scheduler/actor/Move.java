@@ -47,7 +47,7 @@ import org.apache.pekko.actor.typed.ActorRef;
  *     migration
  * @param terms the migration options; null for the defaults
  */
-public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.Decided> replyTo)
+public record Move(Attempt attempt, String why, Terms terms, ActorRef<SchedulerResponse> replyTo)
         implements SchedulerRequest, ClusterMessage {
     /** A garbage collection in the guest must leave time to start the migration before the reservation expires. */
     private static final int MAX_GC_S = 40;
@@ -56,6 +56,11 @@ public record Move(Attempt attempt, String why, Terms terms, ActorRef<Scheduler.
 
     /** The source may have to wake the VM first. */
     private static final Duration BEGIN_TIMEOUT = Duration.ofSeconds(40);
+
+    @Override
+    public boolean reserves() {
+        return true;
+    }
 
     @Override
     public WishPlan plan(Picture picture) {

@@ -25,9 +25,14 @@ import org.apache.pekko.actor.typed.ActorRef;
  *
  * @param restarts the VMs that may be shut down for the move
  */
-public record MoveOffline(OfflineMove move, Set<String> restarts, Terms terms, ActorRef<Scheduler.Decided> replyTo)
+public record MoveOffline(OfflineMove move, Set<String> restarts, Terms terms, ActorRef<SchedulerResponse> replyTo)
         implements SchedulerRequest, ClusterMessage {
     private static final Duration BEGIN_TIMEOUT = Duration.ofSeconds(10);
+
+    @Override
+    public boolean reserves() {
+        return true;
+    }
 
     @Override
     public WishPlan plan(Picture picture) {

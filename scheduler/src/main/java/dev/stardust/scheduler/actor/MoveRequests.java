@@ -11,11 +11,11 @@ import org.apache.pekko.actor.typed.ActorSystem;
 import org.apache.pekko.actor.typed.javadsl.AskPattern;
 
 /** Submits the steps of the leader's own moves to its scheduler. */
-record MoveRequests(ActorRef<Scheduler.Command> scheduler, ActorSystem<?> system) {
+record MoveRequests(ActorRef<SchedulerCommand> scheduler, ActorSystem<?> system) {
     private static final Duration TIMEOUT = Duration.ofMillis(MoveEntry.RESERVATION_TTL_MS);
 
     /** Returns the request that starts a transfer. */
-    static SchedulerRequest of(MoveStep step, ActorRef<Scheduler.Decided> replyTo) {
+    static SchedulerRequest of(MoveStep step, ActorRef<SchedulerResponse> replyTo) {
         if (step instanceof MoveStep.Live live) {
             Move move = new Move(live.attempt(), live.why(), live.terms(), replyTo);
             return live.automatic() ? new RebalanceMove(move) : move;
@@ -26,7 +26,7 @@ record MoveRequests(ActorRef<Scheduler.Command> scheduler, ActorSystem<?> system
 
     CompletionStage<?> submit(MoveStep step) {
 
-        return AskPattern.<Scheduler.Command, Scheduler.Decided>ask(
+        return AskPattern.<SchedulerCommand, SchedulerResponse>ask(
                         scheduler, replyTo -> of(step, replyTo), TIMEOUT, system.scheduler())
                 .thenAccept(decided -> {
                     if (decided.elsewhere()) {

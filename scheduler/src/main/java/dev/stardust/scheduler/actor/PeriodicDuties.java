@@ -27,12 +27,12 @@ record PeriodicDuties(
         HostDesk hosts,
         EventLog events,
         RequestQueue queue,
-        ActorRef<Scheduler.Command> scheduler,
-        ActorRef<Scheduler.Decided> nobody) {
+        ActorRef<SchedulerCommand> scheduler,
+        ActorRef<SchedulerResponse> nobody) {
     private static final Logger LOG = LoggerFactory.getLogger(PeriodicDuties.class);
 
     /** A duty, which is also the message of its timer. */
-    record Duty(Duration interval, Runnable tick) implements Scheduler.Command {}
+    record Duty(Duration interval, Runnable tick) implements SchedulerCommand {}
 
     List<Duty> all(SilentHosts silentHosts, MoveExecutor moves, DeployParts deployParts) {
         IdleClones idleClones = new IdleClones(catalog, hosts);

@@ -13,7 +13,7 @@ import java.util.stream.Collectors;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /** A scheduler request to continue an update that is held after its canaries, or to roll it back. */
-public record Promote(String deployment, boolean back, ActorRef<Scheduler.Decided> replyTo)
+public record Promote(String deployment, boolean back, ActorRef<SchedulerResponse> replyTo)
         implements SchedulerRequest, ClusterMessage {
     @Override
     public WishPlan plan(Picture picture) {

@@ -6,7 +6,12 @@ import org.apache.pekko.actor.typed.ActorRef;
 /** A migration that automatic rebalancing requests. It never leaves the leader. */
 record RebalanceMove(Move move) implements SchedulerRequest {
     @Override
-    public ActorRef<Scheduler.Decided> replyTo() {
+    public boolean reserves() {
+        return true;
+    }
+
+    @Override
+    public ActorRef<SchedulerResponse> replyTo() {
         return move.replyTo();
     }
 

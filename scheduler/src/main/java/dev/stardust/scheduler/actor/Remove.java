@@ -32,7 +32,7 @@ import org.apache.pekko.actor.typed.ActorRef;
  *
  * @param force whether to remove the VM even if it is running or its host is dead
  */
-public record Remove(String vm, boolean force, ActorRef<Scheduler.Decided> replyTo)
+public record Remove(String vm, boolean force, ActorRef<SchedulerResponse> replyTo)
         implements SchedulerRequest, ClusterMessage {
     private static final Duration REMOVE_TIMEOUT = Duration.ofSeconds(30);
 

@@ -39,11 +39,16 @@ import org.apache.pekko.actor.typed.ActorRef;
  * @param packedVms the entry that the change is based on, and the wanted entry
  * @param timeoutS how long the guest may take for each step
  */
-public record Resize(byte[] packedVms, int timeoutS, ActorRef<Scheduler.Decided> replyTo)
+public record Resize(byte[] packedVms, int timeoutS, ActorRef<SchedulerResponse> replyTo)
         implements SchedulerRequest, ClusterMessage {
     /** Creates a request, which is refused if the VM no longer has the spec of {@code before}. */
-    public static Resize of(VmEntry before, VmEntry wanted, int timeoutS, ActorRef<Scheduler.Decided> replyTo) {
+    public static Resize of(VmEntry before, VmEntry wanted, int timeoutS, ActorRef<SchedulerResponse> replyTo) {
         return new Resize(CompressedVmList.of(List.of(before, wanted)), timeoutS, replyTo);
+    }
+
+    @Override
+    public boolean reserves() {
+        return true;
     }
 
     @Override

@@ -54,11 +54,11 @@ final class ResizeExecutor {
     private final Catalog catalog;
     private final HostDesk hosts;
     private final ResizeEntry resize;
-    private final Consumer<Scheduler.Progress> progress;
+    private final Consumer<RequestProgress> progress;
     private final String vm;
     private final OptionalLong term;
 
-    ResizeExecutor(Catalog catalog, HostDesk hosts, ResizeEntry resize, Consumer<Scheduler.Progress> progress) {
+    ResizeExecutor(Catalog catalog, HostDesk hosts, ResizeEntry resize, Consumer<RequestProgress> progress) {
         this.catalog = catalog;
         this.hosts = hosts;
         this.resize = resize;
@@ -216,7 +216,7 @@ final class ResizeExecutor {
                                 failure(result),
                                 restartHelps ? ErrorDetail.Kind.RESTART_NEEDED.detail() : null);
                     }
-                    progress.accept(Scheduler.Progress.soFar(1, 1, String.join("\n", result.steps())));
+                    progress.accept(RequestProgress.soFar(1, 1, String.join("\n", result.steps())));
                 });
     }
 

@@ -12,9 +12,9 @@ import org.apache.pekko.actor.typed.ActorRef;
  *
  * @param packed a {@link RestorePlan.Wanted} as compressed JSON
  */
-public record RestoreDeployment(byte[] packed, ActorRef<Scheduler.Decided> replyTo)
+public record RestoreDeployment(byte[] packed, ActorRef<SchedulerResponse> replyTo)
         implements SchedulerRequest, ClusterMessage {
-    public static RestoreDeployment of(RestorePlan.Wanted wanted, ActorRef<Scheduler.Decided> replyTo) {
+    public static RestoreDeployment of(RestorePlan.Wanted wanted, ActorRef<SchedulerResponse> replyTo) {
         return new RestoreDeployment(CompressedVmList.of(List.of(wanted)), replyTo);
     }
 

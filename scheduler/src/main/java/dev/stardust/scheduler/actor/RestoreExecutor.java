@@ -49,11 +49,11 @@ final class RestoreExecutor {
     private final String deployment;
     private final String id;
     private final long term;
-    private final Consumer<Scheduler.Progress> progress;
+    private final Consumer<RequestProgress> progress;
     private final RestoreSteps steps;
 
     private RestoreExecutor(
-            Catalog catalog, HostDesk hosts, String deployment, String id, Consumer<Scheduler.Progress> progress) {
+            Catalog catalog, HostDesk hosts, String deployment, String id, Consumer<RequestProgress> progress) {
         this.catalog = catalog;
         this.deployment = deployment;
         this.id = id;
@@ -253,7 +253,7 @@ final class RestoreExecutor {
     }
 
     private void report(RestoreEntry entry, String text) {
-        progress.accept(Scheduler.Progress.soFar(0, entry.vms().size(), text));
+        progress.accept(RequestProgress.soFar(0, entry.vms().size(), text));
     }
 
     private static void pause() {

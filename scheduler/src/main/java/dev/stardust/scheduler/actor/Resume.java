@@ -14,7 +14,7 @@ import java.util.concurrent.CompletableFuture;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /** A scheduler request to continue a deploy that an earlier leader left unfinished. */
-record Resume(String deployment, String id, EventLog events, ActorRef<Scheduler.Decided> replyTo)
+record Resume(String deployment, String id, EventLog events, ActorRef<SchedulerResponse> replyTo)
         implements SchedulerRequest {
     @Override
     public String newId() {

@@ -13,7 +13,7 @@ import java.util.Set;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /** A scheduler request to finish a {@link Resize} during which the leader or the VM's host went down. */
-record ResumeResize(ResizeEntry resize, EventLog events, ActorRef<Scheduler.Decided> replyTo)
+record ResumeResize(ResizeEntry resize, EventLog events, ActorRef<SchedulerResponse> replyTo)
         implements SchedulerRequest {
     @Override
     public String newId() {

@@ -10,7 +10,7 @@ import java.util.Set;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /** The leader's request to itself to finish a restore that an earlier leader has begun. */
-record ResumeRestore(String deployment, String id, ActorRef<Scheduler.Decided> replyTo) implements SchedulerRequest {
+record ResumeRestore(String deployment, String id, ActorRef<SchedulerResponse> replyTo) implements SchedulerRequest {
     @Override
     public String newId() {
         return id;

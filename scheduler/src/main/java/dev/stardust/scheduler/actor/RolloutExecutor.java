@@ -39,7 +39,7 @@ final class RolloutExecutor {
     private final HostDesk hosts;
     private final Rollout rollout;
     private final RolloutWriter writer;
-    private final Consumer<Scheduler.Progress> progress;
+    private final Consumer<RequestProgress> progress;
     private final DeploymentSteps steps;
     private final RolloutRequests requests;
     private final RolloutWaits waits;
@@ -47,7 +47,7 @@ final class RolloutExecutor {
 
     private boolean rollbackStored;
 
-    RolloutExecutor(Catalog catalog, HostDesk hosts, Rollout rollout, Consumer<Scheduler.Progress> progress) {
+    RolloutExecutor(Catalog catalog, HostDesk hosts, Rollout rollout, Consumer<RequestProgress> progress) {
         this.catalog = catalog;
         this.hosts = hosts;
         this.rollout = rollout;
@@ -144,7 +144,7 @@ final class RolloutExecutor {
             undo().whenComplete((done, failure) -> undone(failure));
             return;
         }
-        progress.accept(Scheduler.Progress.soFar(steps.done(), steps.total(), steps.progressLines()));
+        progress.accept(RequestProgress.soFar(steps.done(), steps.total(), steps.progressLines()));
         if (steps.ended()) {
             after(finish(), this::complete);
         }
@@ -270,7 +270,7 @@ final class RolloutExecutor {
                     Causes.text(failure));
         }
         steps.undone(failure == null);
-        progress.accept(Scheduler.Progress.soFar(steps.done(), steps.total(), steps.progressLines()));
+        progress.accept(RequestProgress.soFar(steps.done(), steps.total(), steps.progressLines()));
         complete();
     }
 }

@@ -1,14 +1,10 @@
 package dev.stardust.scheduler.actor;
 
-import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.membership.Hosts;
-import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.protocol.ErrorDetail;
-import dev.stardust.cluster.registry.RegistryException;
 import dev.stardust.scheduler.host.SilentHosts;
 import dev.stardust.scheduler.move.MoveExecutor;
 import dev.stardust.vm.actor.HostDesk;
@@ -40,7 +36,7 @@ import org.apache.pekko.actor.typed.javadsl.TimerScheduler;
  * and migrations one at a time, so that no two reserve the same memory. It then executes the plans in parallel, and
  * runs the {@link PeriodicDuties} between its messages.
  */
-public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
+public final class Scheduler extends AbstractBehavior<SchedulerCommand> {
     /** The actor's name. */
     public static final String NAME = "scheduler";
 
@@ -49,99 +45,17 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     /** The number of requests whose results are kept. */
     private static final int REMEMBERED = 200;
 
-    /** A message to the scheduler. */
-    public interface Command {}
-
-    /**
-     * The scheduler's response to a request.
-     *
-     * @param code the error code; null if the request is in progress or done
-     * @param message the reason for the error, for the user
-     * @param elsewhere true if this node is not the leader, so the request must be sent to the leader
-     * @param id the id to use in {@link Follow}
-     * @param changes the change to each VM
-     * @param packed the changes of a large deploy, compressed to fit in a message; else null. {@link Leader} unpacks them
-     */
-    public record Decided(
-            ErrorCode code,
-            String message,
-            boolean elsewhere,
-            String id,
-            List<VmChange> changes,
-            @JsonInclude(JsonInclude.Include.NON_NULL) byte[] packed)
-            implements ClusterMessage {
-        /** Creates a response that lists its changes. */
-        public Decided(ErrorCode code, String message, boolean elsewhere, String id, List<VmChange> changes) {
-            this(code, message, elsewhere, id, changes, null);
-        }
-
-        Decided unpacked() {
-            return packed == null ? this : new Decided(code, message, elsewhere, id, CompressedVmList.changes(packed));
-        }
-
-        private static final Decided ELSEWHERE = new Decided(null, "this node is not the leader", true, "", List.of());
-        private static final Decided RECEIVED = new Decided(null, "", false, "", List.of());
-
-        public Decided {
-            changes = List.copyOf(changes);
-        }
-
-        private static Decided refused(Throwable failure) {
-            return new Decided(Scheduler.code(failure), Causes.text(failure), false, "", List.of());
-        }
-    }
-
     /** Asks for the progress of a request. */
-    public record Follow(String id, ActorRef<Progress> replyTo) implements Command, ClusterMessage {}
+    public record Follow(String id, ActorRef<RequestProgress> replyTo) implements SchedulerCommand, ClusterMessage {}
 
-    /**
-     * The progress of a request.
-     *
-     * @param known whether this node knows the request; false after a restart
-     * @param done the number of VMs that have reached their desired state
-     * @param total the number of VMs in the request
-     * @param code the error code, or null if nothing failed
-     * @param message the error message, for the user
-     * @param detail the exact cause of the error, or null
-     */
-    public record Progress(
-            boolean known, boolean ended, int done, int total, ErrorCode code, String message, ErrorDetail detail)
-            implements ClusterMessage {
-        /** Creates a progress without the exact cause of an error. */
-        public Progress(boolean known, boolean ended, int done, int total, ErrorCode code, String message) {
-            this(known, ended, done, total, code, message, null);
-        }
+    private record Planned(SchedulerRequest request, String id, WishPlan plan, Throwable failure)
+            implements SchedulerCommand {}
 
-        static Progress soFar(int done, int total) {
-            return soFar(done, total, "");
-        }
+    private record ProgressUpdate(String id, RequestProgress progress) implements SchedulerCommand {}
 
-        /** Returns the progress of a running request. Its message holds the latest progress lines. */
-        static Progress soFar(int done, int total, String news) {
-            return new Progress(true, false, done, total, null, news);
-        }
+    private record Finished(Planned planned, Throwable failure) implements SchedulerCommand {}
 
-        private Progress ended(Throwable failure) {
-            return failure == null
-                    ? new Progress(true, true, done, total, null, message)
-                    : new Progress(
-                            true,
-                            true,
-                            done,
-                            total,
-                            Scheduler.code(failure),
-                            Causes.text(failure),
-                            Causes.of(failure) instanceof ClusterException e ? e.detail() : null);
-        }
-    }
-
-    private record Planned(SchedulerRequest request, String id, WishPlan plan, Throwable failure) implements Command {}
-
-    private record ProgressUpdate(String id, Progress progress) implements Command {}
-
-    private record Finished(Planned planned, Throwable failure) implements Command {}
-
-    private record Due(Follow follow) implements Command {}
+    private record Due(Follow follow) implements SchedulerCommand {}
 
     private final Catalog catalog;
     private final HostDesk hosts;
@@ -150,14 +64,14 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
 
     private final DeployParts deployParts = new DeployParts();
     private final RequestQueue queue = new RequestQueue();
-    private final Map<String, Progress> known = new LinkedHashMap<>();
+    private final Map<String, RequestProgress> known = new LinkedHashMap<>();
 
-    /** Progress polls that are held until their request finishes or a short timeout expires. */
+    /** RequestProgress polls that are held until their request finishes or a short timeout expires. */
     private final Set<Follow> followers = new HashSet<>();
 
     private Scheduler(
-            ActorContext<Command> context,
-            TimerScheduler<Command> timers,
+            ActorContext<SchedulerCommand> context,
+            TimerScheduler<SchedulerCommand> timers,
             Catalog catalog,
             Hosts hosts,
             EventLog events) {
@@ -180,19 +94,19 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     }
 
     /** Creates a scheduler. */
-    public static Behavior<Command> create(Catalog catalog, Hosts hosts) {
+    public static Behavior<SchedulerCommand> create(Catalog catalog, Hosts hosts) {
         return create(catalog, hosts, EventLog.inMemory());
     }
 
     /** Creates a scheduler that logs its automatic decisions as events. */
-    public static Behavior<Command> create(Catalog catalog, Hosts hosts, EventLog events) {
+    public static Behavior<SchedulerCommand> create(Catalog catalog, Hosts hosts, EventLog events) {
 
         return Behaviors.setup(
                 context -> Behaviors.withTimers(timers -> new Scheduler(context, timers, catalog, hosts, events)));
     }
 
     @Override
-    public Receive<Command> createReceive() {
+    public Receive<SchedulerCommand> createReceive() {
         return newReceiveBuilder()
                 .onMessage(Deploy.class, deploy -> deploy.part() != null, this::onPart)
                 .onMessage(SchedulerRequest.class, this::onRequest)
@@ -205,28 +119,28 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                 .build();
     }
 
-    private Behavior<Command> onPart(Deploy part) {
+    private Behavior<SchedulerCommand> onPart(Deploy part) {
         if (!deployParts.add(part)) {
-            part.replyTo().tell(Decided.ELSEWHERE);
+            part.replyTo().tell(SchedulerResponse.ELSEWHERE);
             return this;
         }
         deployParts.completedBy(part).ifPresentOrElse(this::onRequest, () -> part.replyTo()
-                .tell(Decided.RECEIVED));
+                .tell(SchedulerResponse.RECEIVED));
         return this;
     }
 
-    private Behavior<Command> onRequest(SchedulerRequest request) {
+    private Behavior<SchedulerCommand> onRequest(SchedulerRequest request) {
         queue.add(request);
         return decideNext();
     }
 
-    private Behavior<Command> onDuty(PeriodicDuties.Duty duty) {
+    private Behavior<SchedulerCommand> onDuty(PeriodicDuties.Duty duty) {
         duty.tick().run();
         return decideNext(); // The duty may have queued a request, or ended the wait for the hosts' reports.
     }
 
     /** Plans one request at a time, so that each plan sees the reservations of the previous one. */
-    private Behavior<Command> decideNext() {
+    private Behavior<SchedulerCommand> decideNext() {
         if (!queue.isPlanning() && queue.peek() != null && !awaitsReports(queue.peek())) {
             SchedulerRequest request = queue.startPlanning();
             String id = request.newId();
@@ -284,13 +198,15 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                 .thenCompose(plan -> plan.commitMore(catalog, plannedIn.get()));
     }
 
-    private Behavior<Command> onPlanned(Planned m) {
+    private Behavior<SchedulerCommand> onPlanned(Planned m) {
         queue.planned();
         if (m.failure() != null) {
-            m.request().replyTo().tell(decides() ? Decided.refused(m.failure()) : Decided.ELSEWHERE);
+            m.request()
+                    .replyTo()
+                    .tell(decides() ? SchedulerResponse.refused(m.failure()) : SchedulerResponse.ELSEWHERE);
             return decideNext();
         }
-        ActorRef<Command> self = getContext().getSelf();
+        ActorRef<SchedulerCommand> self = getContext().getSelf();
         SchedulerRequest request = m.request() instanceof RebalanceMove automatic ? automatic.move() : m.request();
         if (request instanceof Move move && move.why() != null) {
             events.addForVm(
@@ -299,7 +215,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                     "migrating to " + catalog.now().hostName(move.attempt().target()) + ", " + move.why());
         }
         queue.started(m.id(), m.plan().vms());
-        note(m.id(), Progress.soFar(0, m.plan().changes().size()));
+        note(m.id(), RequestProgress.soFar(0, m.plan().changes().size()));
         CompletionStage<Void> work = CompletableFuture.completedFuture(m.plan().work())
                 .thenCompose(
                         todo -> todo.run(catalog, hosts, progress -> self.tell(new ProgressUpdate(m.id(), progress))));
@@ -310,10 +226,10 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         return decideNext();
     }
 
-    private static Decided decided(Planned m) {
+    private static SchedulerResponse decided(Planned m) {
         return m.plan().more().isEmpty()
-                ? new Decided(null, "", false, m.id(), m.plan().changes())
-                : new Decided(
+                ? new SchedulerResponse(null, "", false, m.id(), m.plan().changes())
+                : new SchedulerResponse(
                         null,
                         "",
                         false,
@@ -322,12 +238,12 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
                         CompressedVmList.of(m.plan().changes()));
     }
 
-    private Behavior<Command> onProgressUpdate(ProgressUpdate told) {
+    private Behavior<SchedulerCommand> onProgressUpdate(ProgressUpdate told) {
         note(told.id(), told.progress());
         return this;
     }
 
-    private Behavior<Command> onFinished(Finished over) {
+    private Behavior<SchedulerCommand> onFinished(Finished over) {
         Planned planned = over.planned();
         queue.finished(planned.id());
         if (planned.request().isLong()) {
@@ -345,24 +261,14 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
             known.remove(planned.id());
             planned.request()
                     .replyTo()
-                    .tell(over.failure() == null ? decided(planned) : Decided.refused(over.failure()));
+                    .tell(over.failure() == null ? decided(planned) : SchedulerResponse.refused(over.failure()));
         }
         return this;
     }
 
-    private static ErrorCode code(Throwable failure) {
-        Throwable cause = Causes.of(failure);
-        if (cause instanceof ClusterException e) {
-            return e.code();
-        }
-        return cause instanceof RegistryException
-                ? ErrorCode.TIMEOUT
-                : cause instanceof IllegalArgumentException ? ErrorCode.REFUSED : ErrorCode.INTERNAL;
-    }
-
-    private void note(String id, Progress progress) {
+    private void note(String id, RequestProgress progress) {
         known.put(id, progress);
-        Iterator<Progress> oldest = known.values().iterator();
+        Iterator<RequestProgress> oldest = known.values().iterator();
         while (known.size() > REMEMBERED && oldest.hasNext()) {
             if (oldest.next().ended()) {
                 oldest.remove();
@@ -370,8 +276,8 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         }
     }
 
-    private Behavior<Command> onFollow(Follow m) {
-        Progress now = known.get(m.id());
+    private Behavior<SchedulerCommand> onFollow(Follow m) {
+        RequestProgress now = known.get(m.id());
         if (now == null || now.ended()) {
             answer(m);
         } else {
@@ -381,7 +287,7 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
         return this;
     }
 
-    private Behavior<Command> onDue(Due due) {
+    private Behavior<SchedulerCommand> onDue(Due due) {
         if (followers.remove(due.follow())) {
             answer(due.follow());
         }
@@ -389,6 +295,6 @@ public final class Scheduler extends AbstractBehavior<Scheduler.Command> {
     }
 
     private void answer(Follow m) {
-        m.replyTo().tell(known.getOrDefault(m.id(), new Progress(false, false, 0, 0, null, "")));
+        m.replyTo().tell(known.getOrDefault(m.id(), new RequestProgress(false, false, 0, 0, null, "")));
     }
 }

@@ -8,8 +8,8 @@ import org.apache.pekko.actor.typed.ActorRef;
  * A request to the scheduler, such as a deploy, a migration or a removal. The leader plans these requests one at a
  * time.
  */
-interface SchedulerRequest extends Scheduler.Command {
-    ActorRef<Scheduler.Decided> replyTo();
+interface SchedulerRequest extends SchedulerCommand {
+    ActorRef<SchedulerResponse> replyTo();
 
     /**
      * Plans the request for a cluster state. Must have no side effects, because it is called again if the state changes
@@ -39,10 +39,6 @@ interface SchedulerRequest extends Scheduler.Command {
 
     /** Whether the request takes names or capacity, and can wait. */
     default boolean reserves() {
-        return this instanceof Deploy
-                || this instanceof Move
-                || this instanceof RebalanceMove
-                || this instanceof MoveOffline
-                || this instanceof Resize;
+        return false;
     }
 }

@@ -22,7 +22,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** A scheduler request to snapshot a whole deployment. Its VMs can be neither moved nor deployed meanwhile. */
-public record SnapshotDeployment(DeploymentSnapshotter.Request request, ActorRef<Scheduler.Decided> replyTo)
+public record SnapshotDeployment(DeploymentSnapshotter.Request request, ActorRef<SchedulerResponse> replyTo)
         implements SchedulerRequest, ClusterMessage {
     private static final Logger LOG = LoggerFactory.getLogger(SnapshotDeployment.class);
 

@@ -17,7 +17,6 @@ import java.util.function.Consumer;
 /**
  * The plan for a scheduler request: a cluster state transaction, and the work that follows it.
  *
- * <p>The name must stay, because it is part of the binary signature of public methods such as {@link Deploy#plan}.
  *
  * @param vms the VMs to lock against other requests until the work is done
  * @param changes the change to each VM, for the user
@@ -61,6 +60,6 @@ record WishPlan(Set<String> vms, List<VmChange> changes, Change<?> change, Work 
          * @param progress receives progress updates
          * @return a stage that fails with a {@link dev.stardust.cluster.protocol.ClusterException} for the user
          */
-        CompletionStage<Void> run(Catalog catalog, HostDesk hosts, Consumer<Scheduler.Progress> progress);
+        CompletionStage<Void> run(Catalog catalog, HostDesk hosts, Consumer<RequestProgress> progress);
     }
 }

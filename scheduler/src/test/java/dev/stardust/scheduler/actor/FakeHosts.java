@@ -55,7 +55,7 @@ final class FakeHosts implements AutoCloseable {
     }
 
     /** Returns a request without a sender after it was serialized and read again, as between nodes. */
-    Deploy overTheWire(Scheduler.Command request) {
+    Deploy overTheWire(SchedulerCommand request) {
         ObjectMapper cbor = JacksonObjectMapperProvider.get(system).getOrCreate("jackson-cbor", Optional.empty());
         try {
             return cbor.readValue(cbor.writeValueAsBytes(request), Deploy.class);

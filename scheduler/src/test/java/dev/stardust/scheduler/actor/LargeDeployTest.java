@@ -74,7 +74,7 @@ class LargeDeployTest {
     private MemoryLeader store;
     private Catalog catalog;
     private Leader client;
-    private volatile ActorRef<Scheduler.Command> scheduler;
+    private volatile ActorRef<SchedulerCommand> scheduler;
 
     @BeforeEach
     void createCluster() {
@@ -107,7 +107,7 @@ class LargeDeployTest {
     }
 
     private void receive(Object message, boolean fromLeader) {
-        if (message instanceof Scheduler.Command command) {
+        if (message instanceof SchedulerCommand command) {
             if (command instanceof Deploy deploy) {
                 largestMessageBytes.accumulateAndGet(
                         deploy.packedVms().length + Json.write(deploy.options()).length(), Math::max);

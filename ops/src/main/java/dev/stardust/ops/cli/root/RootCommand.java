@@ -2,7 +2,6 @@ package dev.stardust.ops.cli.root;
 
 import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.Main;
 import dev.stardust.ops.cli.access.AuditCommand;
 import dev.stardust.ops.cli.access.ContextCommand;
 import dev.stardust.ops.cli.access.LoginCommand;
@@ -42,7 +41,6 @@ import dev.stardust.ops.cli.node.DoctorCommand;
 import dev.stardust.ops.cli.node.DownCommand;
 import dev.stardust.ops.cli.node.NodeCommand;
 import dev.stardust.ops.cli.node.UpCommand;
-import dev.stardust.ops.cli.resident.ResidentStarter;
 import dev.stardust.ops.cli.run.RunCommand;
 import dev.stardust.ops.cli.snapshot.BaseCommand;
 import dev.stardust.ops.cli.snapshot.CloneCommand;
@@ -78,14 +76,14 @@ import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.UnmatchedArgumentException;
 
-/** Lists all commands, and parses and runs a command line. {@link Main} loads this class by name. */
+/** Lists all commands, and parses and runs a command line. */
 @Command(
         name = "stardust",
         mixinStandardHelpOptions = true,
         versionProvider = VersionProvider.class,
         description = "Run small VMs across many Linux hosts as if they were one machine.",
         footer = "stardust help run")
-final class RootCommand implements Main.Dispatcher {
+public final class RootCommand {
     private static final Map<String, Class<?>> COMMANDS = commands();
 
     /** Commands that exit with the code of a guest command. */
@@ -94,8 +92,8 @@ final class RootCommand implements Main.Dispatcher {
     /** Commands that need all other commands to be loaded. */
     private static final Set<String> ABOUT_COMMANDS = Set.of("help", "generate-completion");
 
-    @Override
-    public int run(String... args) {
+    /** Runs one command and returns its exit code. */
+    public static int run(String... args) {
         if (args.length > 0 && !args[0].startsWith("-") && !COMMANDS.containsKey(args[0])) {
             CliContext.current()
                     .err()
@@ -109,11 +107,6 @@ final class RootCommand implements Main.Dispatcher {
         boolean failed =
                 line.getOut().checkError() || CliContext.current().out().checkError();
         return failed && outputFails() && code == 0 ? CliException.INTERNAL : code;
-    }
-
-    @Override
-    public void beforeExit(String... typed) {
-        ResidentStarter.after(typed);
     }
 
     /** Reports why standard output cannot be written. A closed pipe is not an error. */

@@ -13,6 +13,7 @@ import dev.stardust.ops.launch.NodeAddressFile;
 import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.setup.HostAddresses;
+import dev.stardust.ops.upgrade.OldApi;
 import dev.stardust.vm.layout.DataLayout;
 import java.io.IOException;
 import java.net.ConnectException;
@@ -147,6 +148,7 @@ public final class NodeOptions {
 
     public ApiClient client() {
         ApiClient client = newClient();
+        client.checkBeforeChanges(() -> OldApi.requireCurrent(client));
         // A killed or suspended command sends nothing.
         CliContext.current().launcher().ifPresent(launcher -> client.checkingBeforeRequests(launcher::ping));
         return client;
