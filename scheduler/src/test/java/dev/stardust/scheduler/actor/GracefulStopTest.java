@@ -51,7 +51,7 @@ final class GracefulStopTest {
                                 .deployment("")
                                 .host("")
                                 .asked("file")
-                                .pending("command")
+                                .command("command")
                                 .build()),
                 Kind.PLACEMENTS.put("v", new Placement("a", 1))));
         Queue<VmState> left = new ArrayDeque<>(List.of(states));
