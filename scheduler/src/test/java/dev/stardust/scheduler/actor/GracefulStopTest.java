@@ -42,9 +42,15 @@ final class GracefulStopTest {
                 .build();
         HostAddress address = HostAddress.ofPortBase("127.0.0.1", 7700);
         Picture picture = Picture.EMPTY.with(List.of(
-                Kind.HOSTS.put("a", new HostEntry("a", address, 4096, 2, null, false, 2, true, level)),
+                Kind.HOSTS.put("a", new HostEntry("a", address, 4096, 2, null, false, level)),
                 Kind.ALIVE.put("a", "boot"),
-                Kind.VMS.put("v", new VmEntry(spec, "", "", "file", "command")),
+                Kind.VMS.put(
+                        "v",
+                        VmEntry.builder()
+                                .spec(spec)
+                                .asked("file")
+                                .command("command")
+                                .build()),
                 Kind.PLACEMENTS.put("v", new Placement("a", 1))));
         Queue<VmState> left = new ArrayDeque<>(List.of(states));
         try (FakeHosts hosts = new FakeHosts()) {
@@ -52,7 +58,7 @@ final class GracefulStopTest {
                 if (message instanceof HostActor.Describe describe) {
                     String state = left.remove().label();
                     requests.add(state);
-                    VmView view = new VmView("v", state, "", 1, 0, "", 0, "", null, null);
+                    VmView view = new VmView("v", state, "", 1, 0, "", 0, "", null, null, false, 0);
                     describe.replyTo().tell(new HostActor.HostReport("a", List.of(view), false));
                 } else if (message instanceof HostActor.Act act) {
                     requests.add(act.verb() + " " + act.patienceS());

@@ -1,5 +1,9 @@
 package dev.stardust.vm.actor;
 
+import dev.stardust.cluster.protocol.ClusterMessage;
+import java.util.Map;
+import org.apache.pekko.actor.typed.ActorRef;
+
 /**
  * Asks a host whether it can read the secrets of a VM, which need not exist yet.
  *
