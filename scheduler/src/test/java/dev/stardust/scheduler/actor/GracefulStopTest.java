@@ -48,8 +48,6 @@ final class GracefulStopTest {
                         "v",
                         VmEntry.builder()
                                 .spec(spec)
-                                .deployment("")
-                                .host("")
                                 .asked("file")
                                 .command("command")
                                 .build()),
