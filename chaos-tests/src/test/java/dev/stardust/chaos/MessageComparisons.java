@@ -15,7 +15,7 @@ import java.util.stream.Stream;
 
 /**
  * Finds code that compares a message: a string named like one, or any string with a phrase. Classes named {@code
- * Legacy*} may do that to understand older versions.
+ * Old*} may do that to understand stored data and saved guests.
  */
 final class MessageComparisons {
     /** Why a comparison is accepted, and a part of each such finding of {@link #in}. */
@@ -124,7 +124,7 @@ final class MessageComparisons {
                     .filter(constant -> PHRASE.matcher(constant.group(2)).find())
                     .forEach(constant -> phrases.add(type + "." + constant.group(1)));
         });
-        code.keySet().removeIf(type -> type.startsWith("Legacy"));
+        code.keySet().removeIf(type -> type.startsWith("Old"));
         List<String> found = new ArrayList<>();
         code.forEach((type, flat) -> {
             OF_MESSAGE.matcher(flat).results().forEach(match -> found.add(type + ": " + match.group()));

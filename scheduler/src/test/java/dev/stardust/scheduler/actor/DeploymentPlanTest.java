@@ -26,6 +26,7 @@ import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.catalog.VolumeOwner;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Extras;
@@ -161,7 +162,7 @@ final class DeploymentPlanTest {
                 false,
                 2,
                 true,
-                1,
+                HostEntry.LEVEL,
                 Map.of(Hypervisor.KVM, List.of("x86-64-v3")),
                 null,
                 null,
@@ -227,7 +228,13 @@ final class DeploymentPlanTest {
         Picture after = picture(state, "a", "b");
         String id = after.volumes().get("data").id();
         assertNotNull(id);
-        assertEquals(Map.of("data", new VolumeEntry(plan.changes().get(0).host(), 64).withId(id)), after.volumes());
+        assertEquals(
+                Map.of(
+                        "data",
+                        new VolumeEntry(plan.changes().get(0).host(), 64)
+                                .withId(id)
+                                .withOwner(new VolumeOwner("d", null))),
+                after.volumes());
         assertEquals(List.of("x", "y"), after.usersOf("data"));
         VmEntry there = withVolume("w", "data", 0);
         String other = plan.changes().get(0).host().equals("a") ? "b" : "a";

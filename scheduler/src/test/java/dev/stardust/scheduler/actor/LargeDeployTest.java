@@ -35,6 +35,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Random;
 import java.util.Set;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
@@ -305,7 +306,7 @@ class LargeDeployTest {
     @Test
     void thePartsOfADeployRestoreItsOptionsAndNeedTheirPredecessors() {
         Set<String> live =
-                IntStream.range(0, 5_000).mapToObj(i -> "v".repeat(50) + i).collect(Collectors.toSet());
+                new Random(1).longs(25_000).mapToObj(Long::toHexString).collect(Collectors.toSet());
         Revision revision = Revision.of("d.yaml", "text", Map.of("v", 2), "deploy", true, Set.of());
         DeployOptions options = new DeployOptions(
                 true,
@@ -332,8 +333,6 @@ class LargeDeployTest {
         assertEquals(vms, CompressedVmList.open(whole.packedVms()));
         assertEquals(Json.write(options), Json.write(whole.options()));
         assertThrows(
-                IllegalArgumentException.class,
-                () -> parts.get(0).plan(catalog.now()),
-                "an older leader refuses a part");
+                IllegalArgumentException.class, () -> parts.get(0).plan(catalog.now()), "a part alone is no deploy");
     }
 }
