@@ -92,7 +92,7 @@ assemble() {
   mkdir -p "$root/target"
   work=$(mktemp -d "$root/target/package.XXXXXX")
   trap 'rm -rf "$work"' EXIT
-  version=$(<"$program/classes/dev/stardust/ops/launch/version")
+  version=$(<"$program/classes/dev/stardust/ops/setup/launch/version")
   tree=$work/stardust-$version
   install -D -t "$tree" "$root/packaging/install"
   install -D -t "$tree/bin" "$program/bin/stardust"

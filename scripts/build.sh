@@ -97,7 +97,7 @@ dump_class_archives() {
   # static ones too if a lambda in the list has them linked.
   { STARDUST_JAVA_OPTIONS="-XX:TieredStopAtLevel=1 ${STARDUST_JAVA_OPTIONS:-}" \
     "$java" "${cli_flags[@]}" "${native_flags[@]}" -XX:DumpLoadedClassList="$archives/cli.classes" -cp "$class_path" \
-    dev.stardust.ops.demo.Rehearsal "$archives" &&
+    dev.stardust.ops.cli.Rehearsal "$archives" &&
     sed -i '/^@lambda-proxy.*picocli/d' "$archives/cli.classes" &&
     dump_static_archive "$archives/cli.classes" "$class_path" "$archives/cli.jsa"; } >"$log" 2>&1 ||
     echo "stardust: cannot create the Java class archives, so commands and nodes will start more slowly; see $log" >&2

@@ -169,7 +169,7 @@ test_part() { # name, further options of Maven
     unit) part+=(-pl '!chaos-tests') ;;
     demo) part+=(-pl chaos-tests -am -Dtest='Demo*Test') ;;
     store)
-      local parts="chunk file format manifest memory offline store volume" tests="dev.stardust.chaos.store.**" package
+      local parts="chunk format manifest tier.memory offline store volume" tests="dev.stardust.chaos.store.**" package
       tests+=",ImageStoreCommandsTest,ImageInspectCommandTest,VolumeCommandTest,FilesCommandTest"
       for package in $parts; do tests+=",dev.stardust.chunk.$package.**"; done
       part+=(-pl chaos-tests -am -Dtest="$tests")

@@ -93,7 +93,7 @@
             <configuration>
               <executable>${project.basedir}/src/agent/build.sh</executable>
               <arguments>
-                <argument>${project.build.outputDirectory}/dev/stardust/vm/agent/stardust-agent</argument>
+                <argument>${project.build.outputDirectory}/dev/stardust/vm/guest/agent/stardust-agent</argument>
               </arguments>
             </configuration>
           </execution>

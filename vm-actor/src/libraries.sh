@@ -8,10 +8,10 @@ library() { # output, sources
   mkdir -p "$(dirname "$1")"
   ${CC:-gcc} -O2 -s -shared -fPIC -pthread -U_FORTIFY_SOURCE -Wall -Wextra -Werror -o "$@"
 }
-library "$1/qemu/preload.so" qemu/*.c memory/*.c
-library "$1/worker/libarrive.so" memory/*.c
+library "$1/worker/qemu/preload.so" qemu/*.c memory/*.c
+library "$1/worker/protocol/libarrive.so" memory/*.c
 library "$1/network/flows.so" network/*.c
-shim=$1/container/stardust-shim
+shim=$1/machine/container/stardust-shim
 if [ ! -e "$shim" ] || [ -n "$(find container agent/handles.? memory/replace.h network/link_local.h -type f -newer "$shim")" ]; then
   mkdir -p "$(dirname "$shim")"
   ${CC:-gcc} -Os -s -static -pthread -Wall -Wextra -Werror -fstack-protector-strong -o "$shim" container/*.c agent/handles.c

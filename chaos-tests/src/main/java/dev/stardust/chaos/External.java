@@ -55,8 +55,8 @@ public final class External {
 
     /** Finds a program on the PATH. */
     public static Optional<Path> find(String program) {
-        for (String folder : System.getenv().getOrDefault("PATH", "").split(":")) {
-            Path file = Path.of(folder, program);
+        for (String directory : System.getenv().getOrDefault("PATH", "").split(":")) {
+            Path file = Path.of(directory, program);
             if (Files.isExecutable(file)) {
                 return Optional.of(file);
             }

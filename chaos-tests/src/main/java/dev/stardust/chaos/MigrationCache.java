@@ -1,9 +1,9 @@
 package dev.stardust.chaos;
 
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.vm.layout.DataLayout;
-import dev.stardust.vm.worker.FileTree;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
+import dev.stardust.vm.platform.DataLayout;
+import dev.stardust.vm.platform.FileTree;
 import java.io.IOException;
 import java.util.List;
 import java.util.stream.Stream;

@@ -5,9 +5,9 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.ops.member.StoredMembership;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
+import dev.stardust.ops.setup.config.StoredMembership;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -28,9 +28,9 @@ class AddressChangeTest {
     private LocalCluster nodes;
 
     @Test
-    void hostsRejoinAtNewAddressesWithTheirData(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path folder)
+    void hostsRejoinAtNewAddressesWithTheirData(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path directory)
             throws Exception {
-        try (LocalCluster cluster = new LocalCluster(folder)) {
+        try (LocalCluster cluster = new LocalCluster(directory)) {
             nodes = cluster;
             Member first = startNew(1);
             at(first).out("cluster init --secure");
@@ -39,10 +39,10 @@ class AddressChangeTest {
             at(first).out("run --name web --memory 32MiB --args rate_mibs=0");
             byte[] content = new byte[1 << 20];
             new Random(1).nextBytes(content);
-            Path files = Files.createDirectory(folder.resolve("files"));
+            Path files = Files.createDirectory(directory.resolve("files"));
             Files.write(files.resolve("random"), content);
             at(first).out("volume import data " + files);
-            at(first).out("volume export data " + folder.resolve("in"));
+            at(first).out("volume export data " + directory.resolve("in"));
             String worker = at(first).of("web", "workerPid");
 
             Operator.stopNode(first);
@@ -62,7 +62,7 @@ class AddressChangeTest {
             // The Raft log gives the third host a former address of the first.
             Member third = join(3, second);
             LocalCluster.killNode(second);
-            second = replaceWithCopy(second, third, folder.resolve("original"));
+            second = replaceWithCopy(second, third, directory.resolve("original"));
             at(third).out("migrate web --to node-2");
 
             List.of(first, second, third).forEach(LocalCluster::killNode);
@@ -81,8 +81,8 @@ class AddressChangeTest {
             }
             at(third).await("/vms/web", "state", "running");
             at(third).out("migrate web --to node-3");
-            at(third).out("volume export data " + folder.resolve("out"));
-            assertEquals(-1, Files.mismatch(folder.resolve("in"), folder.resolve("out")));
+            at(third).out("volume export data " + directory.resolve("out"));
+            assertEquals(-1, Files.mismatch(directory.resolve("in"), directory.resolve("out")));
             assertEquals(
                     generation,
                     at(third).get("/cluster/standing").path("generation").asText());

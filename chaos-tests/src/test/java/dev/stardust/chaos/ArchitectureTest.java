@@ -21,26 +21,27 @@ import com.tngtech.archunit.core.importer.ImportOption;
 import com.tngtech.archunit.lang.ArchRule;
 import dev.stardust.chunk.ring.AsyncPermits;
 import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.kv.KvStore;
 import dev.stardust.cluster.membership.Hosts;
-import dev.stardust.cluster.registry.Registry;
 import dev.stardust.migration.actor.MigrationProgress;
 import dev.stardust.migration.actor.Migrations;
 import dev.stardust.ops.api.Call;
 import dev.stardust.ops.api.Routes;
-import dev.stardust.ops.member.Member;
+import dev.stardust.ops.node.WorkerMain;
+import dev.stardust.ops.node.member.NodeRuntime;
 import dev.stardust.scheduler.move.MigrationClient;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.SnapshotEntry;
-import dev.stardust.vm.catalog.VmEntry;
-import dev.stardust.vm.container.host.ContainerSupport;
-import dev.stardust.vm.spec.Extras;
+import dev.stardust.vm.machine.container.ContainerSupport;
 import dev.stardust.vm.spec.Hypervisor;
-import dev.stardust.vm.spec.Rules;
+import dev.stardust.vm.spec.MachineOptions;
+import dev.stardust.vm.spec.RunPolicy;
 import dev.stardust.vm.spec.Shape;
 import dev.stardust.vm.spec.VmSpec;
 import dev.stardust.vm.spec.Workload;
-import dev.stardust.vm.worker.CreateMachine;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.SnapshotEntry;
+import dev.stardust.vm.state.StateCache;
+import dev.stardust.vm.state.VmEntry;
+import dev.stardust.vm.worker.protocol.CreateMachine;
 import java.io.IOException;
 import java.lang.reflect.Field;
 import java.lang.reflect.RecordComponent;
@@ -59,6 +60,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.ThreadPoolExecutor;
+import java.util.function.ToIntFunction;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.DynamicTest;
@@ -130,7 +132,7 @@ class ArchitectureTest {
     /** Other commands and the node must not pay for loading it. */
     static final ArchRule ONLY_THE_SSH_SERVER_USES_APACHE_SSHD = noClasses()
             .that()
-            .resideOutsideOfPackage("dev.stardust.ops.ssh")
+            .resideOutsideOfPackage("dev.stardust.ops.tools.ssh")
             .should()
             .dependOnClassesThat()
             .resideInAPackage("org.apache.sshd..");
@@ -148,7 +150,7 @@ class ArchitectureTest {
             .haveNameMatching(ROUTES)
             .should()
             .accessClassesThat()
-            .belongToAnyOf(Member.class, Catalog.class, Registry.class);
+            .belongToAnyOf(NodeRuntime.class, StateCache.class, KvStore.class);
 
     static final ArchRule ROUTES_POLL_NO_MIGRATIONS = noClasses()
             .that()
@@ -166,17 +168,17 @@ class ArchitectureTest {
 
     static final ArchRule ONLY_THE_NODE_USES_ROUTES = noClasses()
             .that()
-            .resideOutsideOfPackages("dev.stardust.ops.routes", "dev.stardust.ops.node")
+            .resideOutsideOfPackages("dev.stardust.ops.node.routes", "dev.stardust.ops.node")
             .should()
             .dependOnClassesThat()
-            .resideInAPackage("dev.stardust.ops.routes");
+            .resideInAPackage("dev.stardust.ops.node.routes");
 
     static final ArchRule SERVICES_TAKE_NO_HTTP_REQUESTS = noClasses()
             .that()
             .resideOutsideOfPackages(
                     "dev.stardust.ops.api",
-                    "dev.stardust.ops.access",
-                    "dev.stardust.ops.routes",
+                    "dev.stardust.ops.api.access",
+                    "dev.stardust.ops.node.routes",
                     "dev.stardust.ops.node",
                     "dev.stardust.chaos..")
             .should()
@@ -207,15 +209,16 @@ class ArchitectureTest {
                                     "dev.stardust.cluster.security..",
                                     // Serves volumes over NBD.
                                     "dev.stardust.hypervisor.nbd..",
-                                    "dev.stardust.vm.disk..",
+                                    "dev.stardust.vm.worker.disk..",
+                                    "dev.stardust.vm.storage",
                                     // Parses device options.
-                                    "dev.stardust.vm.device..",
+                                    "dev.stardust.vm.spec.device..",
                                     // Parses port options.
-                                    "dev.stardust.vm.network..",
+                                    "dev.stardust.vm.spec.network..",
                                     // Reads and writes bundles.
-                                    "dev.stardust.vm.bundle..",
+                                    "dev.stardust.vm.snapshot.bundle..",
                                     // Signs the list of program files with a local key.
-                                    "dev.stardust.vm.secureboot..",
+                                    "dev.stardust.vm.boot.secure..",
                                     // Works on a local store.
                                     "dev.stardust.chunk.offline..",
                                     "dev.stardust.chunk.format..",
@@ -225,9 +228,9 @@ class ArchitectureTest {
                                     // Proxies and private certificate authorities.
                                     "dev.stardust.chunk.http..",
                                     // Publishes images, and reports the errors of that code.
-                                    "dev.stardust.chunk.distribution..",
+                                    "dev.stardust.chunk.registry.published..",
                                     "dev.stardust.chunk.chunk..",
-                                    "dev.stardust.vm.image..",
+                                    "dev.stardust.vm.boot..",
                                     "dev.stardust.cluster.protocol..",
                                     "dev.stardust.cluster.background..",
                                     "dev.stardust.cluster.retry..",
@@ -236,31 +239,28 @@ class ArchitectureTest {
                                     // Parses bucket URLs.
                                     "dev.stardust.chunk.s3..",
                                     // The token and the lock in a node's data directory.
-                                    "dev.stardust.vm.layout..",
+                                    "dev.stardust.vm.platform..",
                                     // Backups.
-                                    "dev.stardust.chunk.file..",
+                                    "dev.stardust.chunk.store.file..",
                                     "dev.stardust.ops.cli..",
                                     "dev.stardust.ops.apiclient..",
                                     // The API's request and response types.
                                     "dev.stardust.ops.resource..",
                                     // Builds images, copies files and starts local nodes.
-                                    "dev.stardust.ops.build..",
+                                    "dev.stardust.ops.tools.build..",
                                     // The checks that doctor shares with the dashboard.
-                                    "dev.stardust.ops.status..",
+                                    "dev.stardust.ops.cluster.status..",
                                     // Translates Compose files.
                                     "dev.stardust.ops.compose..",
-                                    "dev.stardust.ops.copy..",
+                                    "dev.stardust.ops.tools.copy..",
                                     "dev.stardust.ops.upgrade..",
-                                    "dev.stardust.ops.ssh..",
-                                    "dev.stardust.ops.local..",
-                                    "dev.stardust.ops.setup..",
-                                    "dev.stardust.ops.demo..",
-                                    "dev.stardust.ops.launch.."))));
+                                    "dev.stardust.ops.tools.ssh..",
+                                    "dev.stardust.ops.setup.."))));
 
     /** The demo is a command, which drives other commands. */
     static final ArchRule NODE_CODE_USES_NO_COMMAND_LINE = noClasses()
             .that()
-            .resideOutsideOfPackages("dev.stardust.ops.cli..", "dev.stardust.ops.demo..", "dev.stardust.chaos..")
+            .resideOutsideOfPackages("dev.stardust.ops.cli..", "dev.stardust.chaos..")
             .should()
             .dependOnClassesThat()
             .resideInAPackage("dev.stardust.ops.cli..");
@@ -274,11 +274,11 @@ class ArchitectureTest {
     private static final Map<String, String> THREAD_CREATORS = Map.ofEntries(
             entry("cluster.background.Background", "is the runtime: the timer and the pool"),
             entry("cluster.background.ShutdownHook", "the JVM takes a shutdown hook as a thread"),
-            entry("cluster.registry.LeaseKeeper", "renews the lease even when the process can start no more threads"),
-            entry("cluster.registry.RaftRegistry", "sends the lease renewals, so it needs the same isolation"),
+            entry("cluster.kv.LeaseKeeper", "renews the lease even when the process can start no more threads"),
+            entry("cluster.kv.RaftKvStore", "sends the lease renewals, so it needs the same isolation"),
             entry("cluster.stream.RunningDriver", "makes Aeron's thread, to notice when it crashes"),
             entry("scheduler.host.Fence", "arms and disarms the dead man's timers, so it needs the same isolation"),
-            entry("vm.worker.Workers", "resets the dead man's timers, so it needs the same isolation"),
+            entry("vm.worker.client.Workers", "resets the dead man's timers, so it needs the same isolation"),
             entry("chunk.ring.ChunkInbox", "polls Aeron streams, and is woken through its thread"),
             entry("hypervisor.machine.VcpuThread", "a vCPU: KVM runs it on one thread, and signals that thread"),
             entry("hypervisor.libc.IoThreads", "blocks in disk requests; its module cannot use the runtime"),
@@ -296,32 +296,32 @@ class ArchitectureTest {
                     "hypervisor.sandbox.SandboxedProcess",
                     "restricts a thread permanently, which then waits for its child"),
             entry(
-                    "vm.qemu.QemuProcess",
+                    "vm.worker.qemu.QemuProcess",
                     "QEMU's parent thread is restricted with Landlock, and QEMU is killed when it exits"),
             entry("vm.network.NatRulesMonitor", "nft is killed when its parent thread exits"),
-            entry("vm.qemu.Monitor", "blocks on QEMU's QMP socket for the life of the VM"),
-            entry("vm.qemu.SerialLine", "blocks on QEMU's serial socket for the life of the VM"),
-            entry("vm.agent.AgentConnection", "blocks on a guest agent's socket, with a small stack"),
-            entry("vm.container.worker.ShimConnection", "blocks on a shim's sockets for the life of the container"),
+            entry("vm.worker.qemu.Monitor", "blocks on QEMU's QMP socket for the life of the VM"),
+            entry("vm.worker.qemu.SerialLine", "blocks on QEMU's serial socket for the life of the VM"),
+            entry("vm.guest.agent.AgentConnection", "blocks on a guest agent's socket, with a small stack"),
+            entry("vm.worker.container.ShimConnection", "blocks on a shim's sockets for the life of the container"),
             entry("vm.network.HostPorts", "the TCP and UDP relays block on their sockets, with small stacks"),
-            entry("vm.worker.NodeConnection", "blocks on the socket between a node and a worker"),
-            entry("vm.worker.WorkerServer", "blocks in accept"),
+            entry("vm.worker.protocol.NodeConnection", "blocks on the socket between a node and a worker"),
+            entry("vm.worker.server.WorkerServer", "blocks in accept"),
             entry(
-                    "vm.worker.InProcessWorkers",
+                    "vm.worker.client.InProcessWorkers",
                     "a thread stands in for a worker process, and an interrupt for its kill"),
             entry("ops.client.ExecSession", "the supported client may use only the JDK and Jackson"),
-            entry("ops.launch.Lifeline", "blocks on the pipe from the parent JVM for the life of the process"),
+            entry("ops.setup.launch.Lifeline", "blocks on the pipe from the parent JVM for the life of the process"),
             entry("ops.cli.WarmUp", "loads classes during the CLI's start, which must not also load the runtime"),
             entry(
-                    "ops.cli.resident.ResidentJvm",
+                    "ops.cli.ResidentJvm",
                     "blocks on a launcher's socket, and starts each command without the state of another"),
             entry(
-                    "ops.cli.LauncherConnection",
+                    "ops.cli.context.LauncherConnection",
                     "runs a signal handler without blocking the socket reader, once for each signal"),
             entry("ops.cli.terminal.SessionClient", "blocks on standard input, and inherits the command's CliContext"),
             entry("ops.cli.guest.GuestProgram", "blocks on a session's output, and inherits the command's CliContext"),
             entry("ops.cli.support.LocalTar", "blocks on tar's error output, and inherits the command's CliContext"),
-            entry("ops.copy.LocalAgent", "blocks on a child's error output until the child exits"),
+            entry("ops.tools.copy.LocalAgent", "blocks on a child's error output until the child exits"),
             entry("chaos.net.NamespaceThread", "moves a thread into a network namespace permanently"),
             entry("chaos.lab.CaseRunner", "reports the stack of a case that hangs"),
             entry("chaos.lab.ConsoleProcess", "blocks on the lab's console until the lab exits"),
@@ -346,17 +346,17 @@ class ArchitectureTest {
         assertTrue(THREAD_CREATORS.size() <= 50, "at most 50 files may create threads");
     }
 
-    /** The files that may use {@code Member}, each with its reason. */
+    /** The files that may use {@code NodeRuntime}, each with its reason. */
     private static final Map<String, String> WIRING = Map.ofEntries(
-            entry("ops.member.StorageRuntime", "starts the storage components"),
-            entry("ops.member.VmRuntime", "starts the components that run VMs"),
-            entry("ops.member.MemoryRuntime", "starts the components that watch memory and CPUs"),
-            entry("ops.member.Keepers", "starts the background maintenance"),
-            entry("ops.member.NodeGuardian", "spawns the actors"),
-            entry("ops.member.Departures", "its released constructor takes a member"),
-            entry("ops.routes.MemberRoutes", "its released methods take a member"),
-            entry("ops.routes.ServiceWiring", "creates the API's services"),
-            entry("ops.metrics.GaugeWiring", "connects the gauges"),
+            entry("ops.node.member.StorageRuntime", "starts the storage components"),
+            entry("ops.node.member.VmRuntime", "starts the components that run VMs"),
+            entry("ops.node.member.MemoryRuntime", "starts the components that watch memory and CPUs"),
+            entry("ops.node.member.Maintenance", "starts the background maintenance"),
+            entry("ops.node.member.NodeGuardian", "spawns the actors"),
+            entry("ops.node.member.HostRemover", "its released constructor takes a member"),
+            entry("ops.node.routes.MemberRoutes", "its released methods take a member"),
+            entry("ops.node.routes.ServiceWiring", "creates the API's services"),
+            entry("ops.node.metrics.GaugeWiring", "connects the gauges"),
             entry("ops.node.NodeService", "creates the node's own services"),
             entry("ops.node.EmbeddedNode", "gives a program the catalog of its node"),
             entry("ops.node.ClusterSession", "starts and stops the member"),
@@ -370,7 +370,7 @@ class ArchitectureTest {
         Set<String> users = new TreeSet<>();
         for (JavaClass type : product()) {
             if (type.getDirectDependenciesFromSelf().stream()
-                    .anyMatch(use -> use.getTargetClass().isEquivalentTo(Member.class))) {
+                    .anyMatch(use -> use.getTargetClass().isEquivalentTo(NodeRuntime.class))) {
                 users.add(PublicTypes.topLevelName(type.getName()));
             }
         }
@@ -411,6 +411,48 @@ class ArchitectureTest {
         return tests;
     }
 
+    /** The top-level packages of the larger modules. Each may use only those before it. */
+    private static final Map<String, String> LAYERS = Map.of(
+            "vm",
+            "upgrade platform spec state network worker boot storage memory guest machine snapshot host",
+            "chunk",
+            "chunk crypto http store manifest tier ring s3 volume format registry offline",
+            "ops",
+            "client resource apiclient upgrade tools setup api compose host workload cluster node cli",
+            "scheduler",
+            "placement collect load deploy request snapshot host job move rollout restore actor pressure");
+
+    @Test
+    void topLevelPackagesDependInOneDirection() {
+        LAYERS.forEach((module, names) -> {
+            List<String> order = List.of(names.split(" "));
+            String prefix = "dev.stardust." + module + ".";
+            ToIntFunction<JavaClass> layer = type ->
+                    order.indexOf(type.getName().substring(prefix.length()).split("\\.")[0]);
+            List<JavaClass> types = CLASSES.stream()
+                    .filter(type -> type.getName().startsWith(prefix))
+                    .toList();
+            assertEquals(
+                    List.of(),
+                    types.stream().filter(type -> layer.applyAsInt(type) < 0).toList(),
+                    "add the package to LAYERS");
+            assertEquals(
+                    List.of(),
+                    types.stream()
+                            .flatMap(type -> type.getDirectDependenciesFromSelf().stream())
+                            .filter(use -> use.getTargetClass().getName().startsWith(prefix)
+                                    && layer.applyAsInt(use.getTargetClass()) > layer.applyAsInt(use.getOriginClass()))
+                            .map(Dependency::getDescription)
+                            .toList());
+        });
+    }
+
+    /** The two main classes cannot move, because running processes are found by their names. */
+    @Test
+    void codeOfTheNodeAndOfTheWorkerShareNoPackage() {
+        assertEquals(Set.of(WorkerMain.class.getPackageName()), ProcessRules.packagesOfBothProcesses(product()));
+    }
+
     /** Covers the product's packages, subpackages included. */
     @Test
     void packagesHaveNoCycles() {
@@ -425,7 +467,8 @@ class ArchitectureTest {
                 }
             }
         }
-        assertTrue(uses.get("dev.stardust.vm.actor").contains("dev.stardust.vm.catalog"), "dependencies were found");
+        assertTrue(
+                uses.get("dev.stardust.vm.host.service").contains("dev.stardust.vm.state"), "dependencies were found");
         // Removing packages that use no remaining package leaves the cycles and the packages that depend on them.
         do {
             uses.values().forEach(used -> used.retainAll(uses.keySet()));
@@ -468,7 +511,7 @@ class ArchitectureTest {
                 "display: why a change needs a restart",
                 "VmViews.java",
                 "display: the kernel that 'inspect' shows");
-        // The parts of the drivers outside vm.container: the tables that select a driver, and the worker's factory.
+        // The parts of the drivers outside their packages: the tables that select a driver, and the worker's factory.
         Set<String> drivers = Set.of(
                 "Hypervisor.java",
                 "Drivers.java",
@@ -512,7 +555,7 @@ class ArchitectureTest {
     }
 
     private static boolean isOfContainerDriver(JavaClass type) {
-        return type.getName().startsWith("dev.stardust.vm.container.");
+        return type.getName().matches(".*\\.vm\\.(\\w+\\.container\\..*|spec\\.driver\\.ContainerProfile.*)");
     }
 
     /** {@code ContainerSupport} is exempt, because it describes a host and not a VM. */
@@ -573,9 +616,9 @@ class ArchitectureTest {
     private static final List<Class<?>> SPECS = List.of(
             VmSpec.class,
             ResolvedSpec.class,
-            Extras.class,
+            MachineOptions.class,
             Shape.class,
-            Rules.class,
+            RunPolicy.class,
             Workload.class,
             VmEntry.class,
             SnapshotEntry.class,

@@ -10,8 +10,8 @@ import dev.stardust.chaos.Cli.Answer;
 import dev.stardust.chaos.fault.TestCluster;
 import dev.stardust.chaos.jvm.JvmCluster;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -35,7 +35,7 @@ class BadInputTest {
     private static final int REFUSED = 6;
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
-    static Path folder;
+    static Path directory;
 
     private static TestCluster cluster;
     private static Member node;
@@ -44,7 +44,7 @@ class BadInputTest {
 
     @BeforeAll
     static void startNode() throws IOException {
-        cluster = TestCluster.start(new JvmCluster(folder).withRealGuests(), 1, 5);
+        cluster = TestCluster.start(new JvmCluster(directory).withRealGuests(), 1, 5);
         node = cluster.members().get(0);
         cli = Cli.of(cluster.nodes(), node);
         imagesAtFirst = cluster.api().get("/images");
@@ -99,7 +99,7 @@ class BadInputTest {
                 .refused(USAGE, file + ":1:", "name", file + ":4:", "vms[0].count", file + ":5:", "vms[0].memory");
         cli.run("deploy", spec("name: [").toString()).refused(USAGE, "spec.yaml:");
         cli.run("deploy", spec("").toString()).refused(USAGE, "spec.yaml");
-        cli.run("deploy", folder.resolve("absent.yaml").toString()).refused(NOT_FOUND, "absent.yaml");
+        cli.run("deploy", directory.resolve("absent.yaml").toString()).refused(NOT_FOUND, "absent.yaml");
     }
 
     @Test
@@ -117,7 +117,7 @@ class BadInputTest {
         cli.run("run", "--name", "x", "--image", "absent").refused(NOT_FOUND, "absent", "small");
         cli.run("run", "--name", "x", "--base", "absent").refused(NOT_FOUND, "absent");
         cli.run("run", "--name", "x", "--host", "absent").refused(NOT_FOUND, "absent", "stardust node ls");
-        cli.run("image", "import", folder.resolve("absent.raw").toString()).refused(NOT_FOUND, "absent.raw");
+        cli.run("image", "import", directory.resolve("absent.raw").toString()).refused(NOT_FOUND, "absent.raw");
         for (String verb : List.of("inspect", "logs", "stop", "start", "rm")) {
             cli.run(verb, "absent").refused(NOT_FOUND, "no VM absent", "stardust ps");
         }
@@ -173,7 +173,7 @@ class BadInputTest {
 
     @Test
     void aDataDirectoryWithACommaIsRefusedAtTheStart() throws IOException {
-        try (JvmCluster odd = new JvmCluster(Files.createDirectory(folder.resolve("a,b")))) {
+        try (JvmCluster odd = new JvmCluster(Files.createDirectory(directory.resolve("a,b")))) {
             Member member = odd.add(1, LocalCluster.freePortBase(1));
             Exception e = assertThrows(ClusterException.class, () -> odd.start(member));
             assertTrue(e.getMessage().contains("contains a comma"), e.getMessage());
@@ -182,15 +182,15 @@ class BadInputTest {
 
     @Test
     void aWrongTokenIsRefused() throws IOException, InterruptedException {
-        Path wrong = folder.resolve("wrong-token");
+        Path wrong = directory.resolve("wrong-token");
         Files.writeString(wrong, "0000");
         cli.run("ps", "--token-file", wrong.toString()).refused(REFUSED, "API token", "--token-file");
-        cli.run("ps", "--token-file", folder.resolve("no-such").toString()).refused(REFUSED, "API token");
+        cli.run("ps", "--token-file", directory.resolve("no-such").toString()).refused(REFUSED, "API token");
     }
 
     @Test
     void nodeRefusesAPortOrDataDirectoryInUse() throws IOException, InterruptedException {
-        Path other = folder.resolve("other");
+        Path other = directory.resolve("other");
         start(other, node.portBase()).refused(REFUSED, Integer.toString(node.portBase()), "--port-base");
         start(node.data(), LocalCluster.freePortBase(1))
                 .refused(CONFLICT, node.data().toString(), "--data");
@@ -198,13 +198,13 @@ class BadInputTest {
 
     @Test
     void nodeRefusesADataDirectoryOfANewerVersionWithoutChangingIt() throws IOException, InterruptedException {
-        Path newer = Files.createDirectories(folder.resolve("newer"));
+        Path newer = Files.createDirectories(directory.resolve("newer"));
         String text =
                 Files.readString(node.data().resolve("id.json")).replaceFirst("stardust-node 2 ", "stardust-node 3 ");
         Files.writeString(newer.resolve("id.json"), text);
         start(newer, LocalCluster.freePortBase(1)).refused(REFUSED, "id.json", "version 3", "newer stardust");
         assertEquals(text, Files.readString(newer.resolve("id.json")));
-        Path damaged = Files.createDirectories(folder.resolve("damaged"));
+        Path damaged = Files.createDirectories(directory.resolve("damaged"));
         Files.writeString(
                 damaged.resolve("id.json"),
                 text.replaceFirst("stardust-node 3 ", "stardust-node 2 ").replace("node-1", "node-2"));
@@ -213,26 +213,26 @@ class BadInputTest {
 
     @Test
     void aNodeRefusesWrongSettings() throws IOException, InterruptedException {
-        cli.run("node", "start", "--data", folder.resolve("s").toString(), "--name", "Bad Name")
+        cli.run("node", "start", "--data", directory.resolve("s").toString(), "--name", "Bad Name")
                 .refused(USAGE, "--name");
-        cli.run("node", "start", "--data", folder.resolve("s").toString(), "--port-base", "70000")
+        cli.run("node", "start", "--data", directory.resolve("s").toString(), "--port-base", "70000")
                 .refused(USAGE, "--port-base");
-        cli.run("node", "start", "--data", folder.resolve("s").toString(), "--bind", "0.0.0.0")
+        cli.run("node", "start", "--data", directory.resolve("s").toString(), "--bind", "0.0.0.0")
                 .refused(REFUSED, "--insecure");
     }
 
     @Test
     void remedyForKvmIsPrintedBeforeAnythingIsInstalled() throws IOException, InterruptedException {
-        Files.setPosixFilePermissions(folder, java.nio.file.attribute.PosixFilePermissions.fromString("rwxr-xr-x"));
-        Path device = Files.createFile(folder.resolve("kvm"));
+        Files.setPosixFilePermissions(directory, java.nio.file.attribute.PosixFilePermissions.fromString("rwxr-xr-x"));
+        Path device = Files.createFile(directory.resolve("kvm"));
         Files.setPosixFilePermissions(device, java.nio.file.attribute.PosixFilePermissions.fromString("rw-------"));
         preflight(device).refused(REFUSED, device + " cannot be opened by user", "usermod -aG", "chmod 666 " + device);
-        preflight(folder.resolve("absent-kvm")).refused(REFUSED, "absent-kvm is missing", "modprobe");
+        preflight(directory.resolve("absent-kvm")).refused(REFUSED, "absent-kvm is missing", "modprobe");
     }
 
     @Test
     void aNodeRefusesToStartOnAFullDisk() throws IOException, InterruptedException {
-        Path full = Files.createDirectories(folder.resolve("full-disk"));
+        Path full = Files.createDirectories(directory.resolve("full-disk"));
         run(List.of("mount", "-t", "tmpfs", "-o", "size=8m,mode=700", "tmpfs", full.toString()));
         try {
             start(full, LocalCluster.freePortBase(1))
@@ -246,12 +246,12 @@ class BadInputTest {
     @Tag("soak")
     void aFullDiskFailsTheImportAndLeavesNoImage() throws IOException, InterruptedException {
         assertEquals("root", System.getProperty("user.name"), "this test mounts a small tmpfs: run it as root");
-        Path small = Files.createDirectories(folder.resolve("small-disk"));
+        Path small = Files.createDirectories(directory.resolve("small-disk"));
         run(List.of("mount", "-t", "tmpfs", "-o", "size=160m,mode=700", "tmpfs", small.toString()));
         try (LocalCluster full = new LocalCluster(small)) {
             Member member = full.add(1, LocalCluster.freePortBase(1));
             full.form(TIMEOUT_MS);
-            Path big = folder.resolve("big.raw");
+            Path big = directory.resolve("big.raw");
             byte[] bytes = new byte[192 << 20];
             new java.util.Random(1).nextBytes(bytes);
             Files.write(big, bytes);
@@ -300,7 +300,7 @@ class BadInputTest {
     }
 
     private static Path spec(String text) throws IOException {
-        return Files.writeString(folder.resolve("spec.yaml"), text);
+        return Files.writeString(directory.resolve("spec.yaml"), text);
     }
 
     private static void run(List<String> command) throws IOException, InterruptedException {

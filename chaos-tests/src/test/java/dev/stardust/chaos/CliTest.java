@@ -7,8 +7,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.Cli.Answer;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -35,7 +35,7 @@ class CliTest {
     private static final int REFUSED = 6;
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
-    static Path folder;
+    static Path directory;
 
     private static LocalCluster nodes;
     private static Member node;
@@ -45,10 +45,10 @@ class CliTest {
 
     @BeforeAll
     static void makeImage() throws IOException {
-        nodes = new LocalCluster(folder);
+        nodes = new LocalCluster(directory);
         node = nodes.add(1, LocalCluster.freePortBase(1));
         cli = Cli.of(nodes, node);
-        image = folder.resolve("tiny.raw");
+        image = directory.resolve("tiny.raw");
         byte[] bytes = new byte[8 << 20];
         new Random(3).nextBytes(bytes);
         Files.write(image, bytes);
@@ -113,14 +113,14 @@ class CliTest {
                 .json();
         assertEquals(0, again.path("newChunks").asInt(), "all chunks were already stored");
         assertEquals("again\ntiny\n", cli.run("image", "ls", "-q").ok().out());
-        Path tree = Files.createDirectory(folder.resolve("tree"));
+        Path tree = Files.createDirectory(directory.resolve("tree"));
         Files.writeString(tree.resolve("hello"), "hello");
-        Path tar = folder.resolve("tree.tar");
+        Path tar = directory.resolve("tree.tar");
         External.run(60, List.of("tar", "-cf", tar.toString(), "-C", tree.toString(), "."));
-        Path cow = folder.resolve("cow.qcow2");
+        Path cow = directory.resolve("cow.qcow2");
         External.run(60, List.of("qemu-img", "convert", "-O", "qcow2", image.toString(), cow.toString()));
         byte[] whole = Files.readAllBytes(cow);
-        Path cut = Files.write(folder.resolve("cut.qcow2"), Arrays.copyOf(whole, whole.length / 2));
+        Path cut = Files.write(directory.resolve("cut.qcow2"), Arrays.copyOf(whole, whole.length / 2));
         cli.run("image", "import", cut.toString()).refused(REFUSED, cut + " is truncated");
         cli.run("image", "import", "--name", "zz-tar", tar.toString()).ok();
         cli.run("image", "import", "--name", "zz-folder", tree.toString()).ok();
@@ -140,7 +140,7 @@ class CliTest {
     @Test
     @Order(4)
     void validateChangesNothingAndDeployStartsAll() throws IOException, InterruptedException {
-        Path file = folder.resolve("two.yaml");
+        Path file = directory.resolve("two.yaml");
         Files.writeString(
                 file,
                 """
@@ -163,7 +163,7 @@ class CliTest {
         assertTrue(cli.run("deploy", file.toString()).ok().err().contains("restarting web-1 (changed: memory)"));
         eventually("web-1 has booted with 80 MiB", () -> log("web-1").contains("memory=80MiB"));
         assertEquals("running", state("web-1"), "the restarted VM must not show the state of its predecessor");
-        Path other = folder.resolve("other.yaml");
+        Path other = directory.resolve("other.yaml");
         Files.writeString(other, Files.readString(file).replace("name: two", "name: other"));
         cli.run("deploy", other.toString()).refused(CONFLICT, "web-1", "in deployment two", "prefix: true");
         assertEquals(2, cli.run("ps", "-o", "json").json().size());
@@ -290,7 +290,7 @@ class CliTest {
                 nodes.tokenFile().toString());
         started = new ProcessBuilder(command)
                 .redirectErrorStream(true)
-                .redirectOutput(folder.resolve("node.log").toFile())
+                .redirectOutput(directory.resolve("node.log").toFile())
                 .start();
     }
 

@@ -4,7 +4,7 @@ import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -23,13 +23,13 @@ class CpuRebalanceTest {
     private static final String BUSY = "memory: 32MiB, cmdline: 'rate_mibs=100000 disk_read=0'";
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
-    Path folder;
+    Path directory;
 
     private Operator operator;
 
     @Test
     void busyGuestsSpreadOutAndStayAndIdleOnesArePacked() throws Exception {
-        try (LocalCluster nodes = new LocalCluster(folder, List.of("--memory-mib", "4096"))) {
+        try (LocalCluster nodes = new LocalCluster(directory, List.of("--memory-mib", "4096"))) {
             start(nodes);
             for (String host : List.of("node-2", "node-3")) {
                 operator.out("node drain " + host);

@@ -7,13 +7,13 @@ import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli.Answer;
-import dev.stardust.ops.demo.Checker;
-import dev.stardust.ops.demo.Claim;
-import dev.stardust.ops.demo.Expectation;
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.ops.demo.ProcessTable;
+import dev.stardust.ops.cli.demo.Checker;
+import dev.stardust.ops.cli.demo.Claim;
+import dev.stardust.ops.cli.demo.Expectation;
+import dev.stardust.ops.cli.demo.GuestLog;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.ProcessTable;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -53,7 +53,7 @@ class DemoTest {
     private static final long MIB = 1 << 20;
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
-    static Path folder;
+    static Path directory;
 
     private static int portBase;
     private static Answer demo;
@@ -66,7 +66,7 @@ class DemoTest {
     static void runTheDemo() throws IOException, InterruptedException {
         // The ports are bound minutes later, when another test may use the lower half of the same range of 100.
         portBase = LocalCluster.freePortBase(8) + 50;
-        Path kept = Files.createDirectories(folder.resolve("kept"));
+        Path kept = Files.createDirectories(directory.resolve("kept"));
         cluster = new LocalCluster(kept);
         for (int n = 1; n <= 3; n++) {
             cluster.add(n, portBase);
@@ -86,7 +86,7 @@ class DemoTest {
                 DEMO_TIMEOUT_S);
         System.out.println(demo.out());
         assertEquals(0, demo.code(), demo::toString);
-        expected = Expectation.read(cluster.folder().resolve("expect.json"));
+        expected = Expectation.read(cluster.directory().resolve("expect.json"));
         from = cluster.member(expected.migratedFrom());
         restarted = cluster.member(expected.restarted());
     }
@@ -116,7 +116,7 @@ class DemoTest {
     @Order(2)
     @Tag("soak")
     void detectsAnImageThatDiffersFromWhatGuestsRead() throws IOException {
-        Path image = folder.resolve("image-copy");
+        Path image = directory.resolve("image-copy");
         Files.copy(Path.of(expected.image()), image);
         try (RandomAccessFile copy = new RandomAccessFile(image.toFile(), "rw")) {
             copy.seek(copy.length() / 2);
@@ -177,7 +177,7 @@ class DemoTest {
     @Tag("soak")
     void aDemoThatIsInterruptedLeavesNothing() throws IOException, InterruptedException {
         cluster.close();
-        Path gone = folder.resolve("interrupted");
+        Path gone = directory.resolve("interrupted");
         Process running = new ProcessBuilder(Cli.command(
                         List.of(),
                         "demo",
@@ -186,7 +186,7 @@ class DemoTest {
                         "--port-base",
                         "" + LocalCluster.freePortBase(3)))
                 .redirectErrorStream(true)
-                .redirectOutput(folder.resolve("interrupted.log").toFile())
+                .redirectOutput(directory.resolve("interrupted.log").toFile())
                 .start();
         try {
             eventually(

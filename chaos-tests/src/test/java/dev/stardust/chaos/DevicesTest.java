@@ -7,10 +7,10 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.net.Network;
 import dev.stardust.chaos.net.Network.Namespace;
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.vm.start.TestGuestFile;
+import dev.stardust.ops.cli.demo.GuestLog;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
+import dev.stardust.vm.machine.TestGuestFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -45,7 +45,7 @@ class DevicesTest {
     private static final Pattern TAP = Pattern.compile("(?m)^[0-9]+: (sd[^:@]+)[:@].* link/ether");
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
-    static Path folder;
+    static Path directory;
 
     private static Network network;
     private static LocalCluster nodes;
@@ -59,7 +59,7 @@ class DevicesTest {
         network = Network.create("sdd", "10.214.0.");
         first = network.add("node-1");
         second = network.add("node-2");
-        nodes = new LocalCluster(folder);
+        nodes = new LocalCluster(directory);
         nodes.add("node-1", first.address(), PORT_BASE, first::wrap);
         nodes.add("node-2", second.address(), PORT_BASE, second::wrap);
         nodes.form(TIMEOUT_MS);
@@ -79,8 +79,8 @@ class DevicesTest {
 
     /** An ISO whose boot loader would start the test guest. */
     private static Path iso() throws IOException {
-        Path content = Files.createDirectories(folder.resolve("content").resolve("isolinux"));
-        Files.copy(TestGuestFile.extract(folder), content.resolve("guest.elf"));
+        Path content = Files.createDirectories(directory.resolve("content").resolve("isolinux"));
+        Files.copy(TestGuestFile.extract(directory), content.resolve("guest.elf"));
         Files.writeString(
                 content.resolve("isolinux.cfg"),
                 """
@@ -92,9 +92,10 @@ class DevicesTest {
                   KERNEL guest.elf
                   APPEND ws_mib=4 rate_mibs=20 hb_ms=200
                 """);
-        Path file = folder.resolve("Small Disc.iso");
+        Path file = directory.resolve("Small Disc.iso");
         External.run(
-                20, List.of("xorriso", "-as", "mkisofs", "-quiet", "-r", "-o", file.toString(), folder + "/content"));
+                20,
+                List.of("xorriso", "-as", "mkisofs", "-quiet", "-r", "-o", file.toString(), directory + "/content"));
         return file;
     }
 
@@ -159,7 +160,7 @@ class DevicesTest {
         bootIso();
         assertTrue(cli.run("image", "ls").ok().out().contains(VM));
         assertEquals(1, networks(first));
-        assertTrue(Files.exists(member(0).vmFolder(VM).resolve("console.sock")));
+        assertTrue(Files.exists(member(0).vmDirectory(VM).resolve("console.sock")));
     }
 
     @Test

@@ -3,7 +3,7 @@ package dev.stardust.chaos;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.stardust.chaos.fault.TestCluster;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.nio.file.Path;
 import java.util.Map;
 import org.junit.jupiter.api.Tag;
@@ -17,8 +17,8 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(400)
 class DrainFaultTest {
     @Test
-    void aVmThatADrainStoppedFailsOver(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path folder) throws Exception {
-        try (TestCluster cluster = TestCluster.start(folder, 3, 29)) {
+    void aVmThatADrainStoppedFailsOver(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path directory) throws Exception {
+        try (TestCluster cluster = TestCluster.start(directory, 3, 29)) {
             Operator operator = new Operator(cluster.nodes(), cluster.members().get(0));
             Map<String, ?> ssd = Map.of("labels", Map.of("ssd", "yes"));
             cluster.api().post("/nodes/node-3/labels", ssd);

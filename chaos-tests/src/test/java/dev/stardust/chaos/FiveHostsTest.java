@@ -7,8 +7,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.Cli.Answer;
 import dev.stardust.chaos.net.Network;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -38,7 +38,7 @@ class FiveHostsTest {
     private static final int PORT_BASE = 7700;
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
-    static Path folder;
+    static Path directory;
 
     private static Network network;
     private static LocalCluster nodes;
@@ -46,7 +46,7 @@ class FiveHostsTest {
     @BeforeAll
     static void startNodes() throws IOException {
         network = Network.create("sdfive", "10.213.5.");
-        nodes = new LocalCluster(folder);
+        nodes = new LocalCluster(directory);
         // The last two nodes have the same name.
         for (String name : List.of("h1", "h2", "h3", "h4", "h5", "h5")) {
             Network.Namespace place = network.add("n" + (nodes.members().size() + 1));
@@ -177,7 +177,7 @@ class FiveHostsTest {
     @Order(4)
     void aDeploymentIsAcceptedAtOnceAndItsVmsStartOnAllHosts() throws Exception {
         Path file = Files.writeString(
-                folder.resolve("many.yaml"), "name: many\nvms: [{name: m, count: 3, memory: 32MiB}]\n");
+                directory.resolve("many.yaml"), "name: many\nvms: [{name: m, count: 3, memory: 32MiB}]\n");
         Answer planned = at(2).run("deploy", "--dry-run", file.toString()).ok();
         assertEquals(
                 3, planned.out().lines().filter(line -> line.contains(" new ")).count(), planned::toString);

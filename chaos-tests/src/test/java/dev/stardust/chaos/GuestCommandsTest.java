@@ -8,9 +8,9 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.stardust.chaos.jvm.JvmCluster;
 import dev.stardust.chaos.linux.Pty;
 import dev.stardust.hypervisor.libc.ListeningSockets;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.vm.start.TestGuestFile;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
+import dev.stardust.vm.machine.TestGuestFile;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -43,7 +43,7 @@ class GuestCommandsTest {
     private static final int OWN_FAILURE = 125;
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
-    static Path folder;
+    static Path directory;
 
     private static LocalCluster nodes;
     private static Cli cli;
@@ -52,7 +52,7 @@ class GuestCommandsTest {
 
     @BeforeAll
     static void startVms() throws Exception {
-        nodes = new JvmCluster(folder).withRealGuests();
+        nodes = new JvmCluster(directory).withRealGuests();
         int ports = LocalCluster.freePortBase(2);
         Member asked = nodes.add(1, ports);
         Member host = nodes.add(2, ports + 100);
@@ -66,11 +66,11 @@ class GuestCommandsTest {
         cli.run("run", "--name", "bare", "--memory", "32MiB", "--host", host.name())
                 .ok();
         // A VM with a user-supplied kernel may have an agent, so the test guest is passed as one.
-        String kernel = TestGuestFile.extract(folder).toString();
+        String kernel = TestGuestFile.extract(directory).toString();
         cli.run("run", "--name", "web", "--memory", "32MiB", "--kernel", kernel, "--vsock", "--host", host.name())
                 .ok();
-        Path program = Cli.home().resolve("vm-actor/target/classes/dev/stardust/vm/agent/stardust-agent");
-        Path socket = host.vmFolder("web").resolve("agent.sock");
+        Path program = Cli.home().resolve("vm-actor/target/classes/dev/stardust/vm/guest/agent/stardust-agent");
+        Path socket = host.vmDirectory("web").resolve("agent.sock");
         Files.deleteIfExists(socket); // QEMU has created its own socket at that path.
         startAgent(program, socket);
         eventually(
@@ -81,7 +81,7 @@ class GuestCommandsTest {
     private static void startAgent(Path program, Path socket) throws IOException {
         agent = new ProcessBuilder(program.toString(), "--unix", socket.toString())
                 .redirectErrorStream(true)
-                .redirectOutput(folder.resolve("agent.log").toFile())
+                .redirectOutput(directory.resolve("agent.log").toFile())
                 .start();
         eventually("the agent listens", () -> ListeningSockets.has(socket));
     }
@@ -114,7 +114,7 @@ class GuestCommandsTest {
         cli.run("exec", "bare", "true").refused(OWN_FAILURE, "VM bare has no guest agent");
         cli.run("exec", "nobody", "true").refused(OWN_FAILURE, "no VM nobody");
         cli.run("attach", "web").refused(OWN_FAILURE, "web has no main command");
-        cli.run("cp", "bare:/etc/hosts", folder.resolve("x").toString()).refused(6, "has no guest agent");
+        cli.run("cp", "bare:/etc/hosts", directory.resolve("x").toString()).refused(6, "has no guest agent");
     }
 
     @Test
@@ -147,11 +147,11 @@ class GuestCommandsTest {
 
     @Test
     void pipedInputAndInterruptsReachTheCommand() throws Exception {
-        Path input = folder.resolve("input");
+        Path input = directory.resolve("input");
         byte[] bytes = new byte[3_000_000];
         new Random(5).nextBytes(bytes);
         Files.write(input, bytes);
-        Path output = folder.resolve("output");
+        Path output = directory.resolve("output");
         Process cat = start(List.of("exec", "-i", "web", "cat"), input, output);
         assertEquals(0, cat.waitFor());
         assertEquals(-1, Files.mismatch(input, output));
@@ -176,10 +176,10 @@ class GuestCommandsTest {
     @Tag("soak")
     void aShellWithATerminalEndsWithItsPipedInputOrOnSigterm() throws Exception {
         cli.run("exec", "-it", "web", "sh").ok();
-        Path script = Files.writeString(folder.resolve("script"), "test -t 0 && (exit 7)");
+        Path script = Files.writeString(directory.resolve("script"), "test -t 0 && (exit 7)");
         assertEquals(7, cli.fed(script, "exec", "-it", "web", "sh").code());
 
-        Path output = folder.resolve("deaf");
+        Path output = directory.resolve("deaf");
         String deaf = "trap '' TERM; echo up; while :; do sleep 1; done";
         Process exec = start(List.of("exec", "-it", "web", "sh", "-c", deaf), Path.of("/dev/null"), output);
         eventually("the command has printed 'up'", () -> read(output).contains("up"));
@@ -210,7 +210,7 @@ class GuestCommandsTest {
 
     @Test
     void filesAndDirectoriesAreCopiedBothWays() throws Exception {
-        Path source = folder.resolve("source");
+        Path source = directory.resolve("source");
         byte[] bytes = new byte[2_000_000];
         new Random(6).nextBytes(bytes);
         try (RandomAccessFile out = new RandomAccessFile(source.toFile(), "rw")) {
@@ -218,11 +218,11 @@ class GuestCommandsTest {
             out.setLength(40 << 20);
         }
         Files.setAttribute(source, "unix:mode", 0741);
-        Path guest = Files.createDirectory(folder.resolve("guest"));
+        Path guest = Files.createDirectory(directory.resolve("guest"));
         cli.run("cp", source.toString(), "web:" + guest + "/").ok();
         assertEquals(-1, Files.mismatch(source, guest.resolve("source")));
         assertEquals(0741, (int) Files.getAttribute(guest.resolve("source"), "unix:mode") & 0777);
-        Path back = folder.resolve("back");
+        Path back = directory.resolve("back");
         cli.run("cp", "web:" + guest.resolve("source"), back.toString()).ok();
         assertEquals(-1, Files.mismatch(source, back));
         assertEquals(0741, (int) Files.getAttribute(back, "unix:mode") & 0777);
@@ -234,7 +234,7 @@ class GuestCommandsTest {
         cli.run("cp", "web:/no/such", back.toString()).refused(6, "/no/such");
         assertEquals(-1, Files.mismatch(source, back), "a failed copy must not change the target");
 
-        Path tree = Files.createDirectories(folder.resolve("tree/sub"));
+        Path tree = Files.createDirectories(directory.resolve("tree/sub"));
         Files.writeString(tree.resolve("file"), "in a tree");
         cli.run("cp", tree.getParent().toString(), "web:" + guest.resolve("tree"))
                 .ok();
@@ -247,10 +247,10 @@ class GuestCommandsTest {
                         "cp",
                         "-r",
                         "web:" + guest.resolve("tree"),
-                        folder.resolve("tree-back").toString())
+                        directory.resolve("tree-back").toString())
                 .ok();
-        assertEquals("in a tree", Files.readString(folder.resolve("tree-back/sub/file")));
-        Path tar = folder.resolve("tar");
+        assertEquals("in a tree", Files.readString(directory.resolve("tree-back/sub/file")));
+        Path tar = directory.resolve("tar");
         assertEquals(
                 0,
                 start(List.of("cp", "web:" + guest.resolve("tree"), "-"), Path.of("/dev/null"), tar)
@@ -258,7 +258,7 @@ class GuestCommandsTest {
         Path unpacked = Files.createDirectory(guest.resolve("unpacked"));
         assertEquals(
                 0,
-                start(List.of("cp", "-", "web:" + unpacked), tar, folder.resolve("said"))
+                start(List.of("cp", "-", "web:" + unpacked), tar, directory.resolve("said"))
                         .waitFor());
         assertEquals("in a tree", Files.readString(unpacked.resolve("tree/sub/file")));
         for (Member member : nodes.members()) {

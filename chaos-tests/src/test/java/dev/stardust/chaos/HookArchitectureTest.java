@@ -21,7 +21,7 @@ class HookArchitectureTest {
     private static ArchRule namesNoFeature(String type) {
         return noClasses()
                 .that()
-                .haveNameMatching("dev.stardust.vm.actor." + type + "([$].*)?")
+                .haveNameMatching("dev.stardust.vm.host.service." + type + "([$].*)?")
                 .should()
                 .dependOnClassesThat()
                 .haveNameMatching(FEATURES);
@@ -31,7 +31,7 @@ class HookArchitectureTest {
     void hostAdoptionAndSleepNameNoFeature() {
         JavaClasses classes = new ClassFileImporter()
                 .withImportOption(new ImportOption.DoNotIncludeTests())
-                .importPackages("dev.stardust.vm.actor");
+                .importPackages("dev.stardust.vm.host.service");
         namesNoFeature("LocalVmHost").check(classes);
         namesNoFeature("VmAdoption").check(classes);
         namesNoFeature("lifecycle.SleepSequence").check(classes);

@@ -7,9 +7,9 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.fault.TestCluster;
 import dev.stardust.chaos.jvm.JvmCluster;
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.GuestLog;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.MessageDigest;
@@ -31,9 +31,10 @@ class HostRemovalTest {
     private LocalCluster nodes;
 
     @Test
-    void aVmSurvivesTheRemovalOfADeadHostAndOfItsOwn(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path folder)
+    void aVmSurvivesTheRemovalOfADeadHostAndOfItsOwn(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path directory)
             throws Exception {
-        try (TestCluster cluster = TestCluster.start(new JvmCluster(folder).withProcesses("node-2", "node-3"), 3, 19)) {
+        try (TestCluster cluster =
+                TestCluster.start(new JvmCluster(directory).withProcesses("node-2", "node-3"), 3, 19)) {
             nodes = cluster.nodes();
             Operator operator = new Operator(nodes, nodes.member("node-1"));
             cluster.run("web", nodes.member("node-2"), 32, GUEST);
@@ -64,9 +65,9 @@ class HostRemovalTest {
     @Test
     @Tag("soak")
     @Tag("alone")
-    void dataAndVmsSurviveDrainLeaveAndRemovalOfHosts(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path folder)
+    void dataAndVmsSurviveDrainLeaveAndRemovalOfHosts(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path directory)
             throws Exception {
-        try (TestCluster cluster = TestCluster.start(folder, 1, 19)) {
+        try (TestCluster cluster = TestCluster.start(directory, 1, 19)) {
             nodes = cluster.nodes();
             Member first = cluster.members().get(0);
             cluster.run("web", first, 32, GUEST);
@@ -79,7 +80,7 @@ class HostRemovalTest {
                             "import",
                             "--name",
                             "unread",
-                            Files.write(folder.resolve("unread"), unread).toString())
+                            Files.write(directory.resolve("unread"), unread).toString())
                     .ok();
             drainAlone(cli);
             // Both numbers come from one response, since a guest that has just started may add a chunk at any time.
@@ -143,15 +144,15 @@ class HostRemovalTest {
     @Test
     @Tag("soak")
     @Tag("alone")
-    void hostAddedAfterTheBackupSurvivesARestore(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path folder)
+    void hostAddedAfterTheBackupSurvivesARestore(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path directory)
             throws Exception {
-        try (TestCluster cluster = TestCluster.start(folder, 3, 19)) {
+        try (TestCluster cluster = TestCluster.start(directory, 3, 19)) {
             nodes = cluster.nodes();
             Operator operator = new Operator(nodes, nodes.member("node-1"));
             Member third = nodes.member("node-3");
             String old = operator.at("node-3").get("/node").path("id").asText();
             operator.out("drain node-2 --deadline 1s");
-            operator.out("cluster backup " + folder.resolve("backup"));
+            operator.out("cluster backup " + directory.resolve("backup"));
             operator.out("node ready node-2");
             LocalCluster.killHost(third);
             operator.await("/cluster", "alive", "2");
@@ -161,7 +162,7 @@ class HostRemovalTest {
             operator.await("/cluster", "alive", "3");
             cluster.run("web", third, 32, GUEST);
 
-            String told = operator.out("cluster restore --yes " + folder.resolve("backup"));
+            String told = operator.out("cluster restore --yes " + directory.resolve("backup"));
             assertTrue(told.contains("will be marked dead: " + old + ";"), told);
             operator.await("/vms/web", "state", "running");
             operator.out("migrate web --to node-2");

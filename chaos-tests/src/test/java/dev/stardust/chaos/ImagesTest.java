@@ -6,9 +6,9 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chaos.Cli.Answer;
-import dev.stardust.ops.build.CloudKernel;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
+import dev.stardust.ops.tools.build.CloudKernel;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -40,7 +40,7 @@ class ImagesTest {
     private static final ObjectMapper JSON = new ObjectMapper();
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
-    static Path folder;
+    static Path directory;
 
     private static LocalCluster nodes;
     private static Cli cli;
@@ -48,7 +48,7 @@ class ImagesTest {
 
     @BeforeAll
     static void startCluster() throws IOException, InterruptedException {
-        nodes = new LocalCluster(folder);
+        nodes = new LocalCluster(directory);
         Member node = nodes.add(1, LocalCluster.freePortBase(1));
         cli = Cli.of(nodes, node);
         nodes.start(node);
@@ -109,7 +109,7 @@ class ImagesTest {
     @Test
     @Order(6)
     void missingToolIsNamedWithItsPackage() throws Exception {
-        Path none = Files.createDirectories(folder.resolve("no-programs"));
+        Path none = Files.createDirectories(directory.resolve("no-programs"));
         Files.createSymbolicLink(none.resolve("rm"), External.find("rm").orElseThrow());
         List<String> command = Cli.command(List.of(), "image", "build", "debian", "--kernel", "debian-cloud");
         Member node = nodes.members().get(0);
@@ -126,7 +126,7 @@ class ImagesTest {
     @Test
     @Order(2)
     void cloudImageBootsWithItsOwnKernel() throws Exception {
-        Path tree = Files.createDirectories(folder.resolve("tree"));
+        Path tree = Files.createDirectories(directory.resolve("tree"));
         External.run(
                 TOOL_TIMEOUT_S,
                 List.of(
@@ -142,7 +142,7 @@ class ImagesTest {
         Files.writeString(tree.resolve("etc/default/grub"), "GRUB_CMDLINE_LINUX=\"console=ttyS0 net.ifnames=0\"\n");
         Path raw = disk("cloud.raw", tree, GptDisk.START_BYTE);
         GptDisk.partition(raw);
-        Path cow = folder.resolve("cloud.qcow2");
+        Path cow = directory.resolve("cloud.qcow2");
         External.run(TOOL_TIMEOUT_S, List.of("qemu-img", "convert", "-O", "qcow2", raw.toString(), cow.toString()));
 
         Answer imported = cli.run("image", "import", cow.toString()).ok();
@@ -173,7 +173,7 @@ class ImagesTest {
     @Test
     @Order(3)
     void diskWithoutAKernelIsBootableOnlyOnRequest() throws Exception {
-        Path tree = Files.createDirectories(folder.resolve("small/bin"));
+        Path tree = Files.createDirectories(directory.resolve("small/bin"));
         Files.writeString(tree.resolve("sh"), "#!");
         Path raw = disk("small.ext4", tree.getParent(), 0);
         cli.run("image", "import", raw.toString()).ok();
@@ -191,7 +191,7 @@ class ImagesTest {
                 .refused(NOT_FOUND, "no kernel nope", "debian-cloud");
         cli.run("image", "import", "--name", "x", "--root", "/dev/vda;reboot", raw.toString())
                 .refused(2, "'root'");
-        Path empty = folder.resolve("empty.raw");
+        Path empty = directory.resolve("empty.raw");
         try (RandomAccessFile file = new RandomAccessFile(empty.toFile(), "rw")) {
             file.setLength(DISK_BYTES);
         }
@@ -205,9 +205,9 @@ class ImagesTest {
     @Test
     @Order(4)
     void containerImageRunsItsConfiguredCommand() throws Exception {
-        Path root = Files.createDirectories(folder.resolve("layer/bin"));
+        Path root = Files.createDirectories(directory.resolve("layer/bin"));
         Files.writeString(root.resolve("app"), "#!");
-        Path tar = folder.resolve("layer.tar");
+        Path tar = directory.resolve("layer.tar");
         External.run(
                 TOOL_TIMEOUT_S,
                 List.of("tar", "-cf", tar.toString(), "-C", root.getParent().toString(), "."));
@@ -238,9 +238,10 @@ class ImagesTest {
     @Test
     @Order(5)
     void kernelsAreChosenAndRemoved() throws Exception {
-        Path packed = folder.resolve("tree/boot/vmlinuz-" + newest.version());
+        Path packed = directory.resolve("tree/boot/vmlinuz-" + newest.version());
         cli.run("kernel", "import", packed.toString(), "--name", "debian-cloud").refused(CONFLICT, "already");
-        cli.run("kernel", "import", folder.resolve("layer.tar").toString()).refused(REFUSED, "is not a Linux kernel");
+        cli.run("kernel", "import", directory.resolve("layer.tar").toString())
+                .refused(REFUSED, "is not a Linux kernel");
         Answer imported =
                 cli.run("kernel", "import", "--name", "bare", packed.toString()).ok();
         assertTrue(imported.out().startsWith("bare: Linux " + newest.version()), imported::toString);
@@ -255,7 +256,7 @@ class ImagesTest {
 
     /** Creates a disk with an ext4 file system of the given tree, starting at {@code startByte}. */
     private static Path disk(String name, Path tree, int startByte) throws IOException {
-        Path raw = folder.resolve(name);
+        Path raw = directory.resolve(name);
         try (RandomAccessFile file = new RandomAccessFile(raw.toFile(), "rw")) {
             file.setLength(DISK_BYTES);
         }
@@ -277,7 +278,7 @@ class ImagesTest {
     }
 
     private static Path layout(Map<String, Object> config, byte[] layer) throws Exception {
-        Path layout = Files.createDirectory(folder.resolve("layout"));
+        Path layout = Files.createDirectory(directory.resolve("layout"));
         Path blobs = Files.createDirectories(layout.resolve("blobs/sha256"));
         List<Object> layers = new ArrayList<>(List.of(blob(blobs, layer)));
         Object configured = blob(blobs, JSON.writeValueAsBytes(Map.of("config", config)));

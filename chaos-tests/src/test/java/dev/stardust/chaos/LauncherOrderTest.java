@@ -2,7 +2,7 @@ package dev.stardust.chaos;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
-import dev.stardust.ops.launch.Installation;
+import dev.stardust.ops.setup.launch.Installation;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

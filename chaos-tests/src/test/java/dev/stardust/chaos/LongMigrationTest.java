@@ -5,9 +5,9 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.fault.TestCluster;
-import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.context.Jobs;
+import dev.stardust.ops.cli.demo.GuestLog;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
@@ -21,8 +21,8 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(1500)
 class LongMigrationTest {
     @Test
-    void aMigrationOfMoreThanTenMinutesCompletes(@TempDir Path folder) throws Exception {
-        try (TestCluster cluster = TestCluster.start(folder, 2, 1)) {
+    void aMigrationOfMoreThanTenMinutesCompletes(@TempDir Path directory) throws Exception {
+        try (TestCluster cluster = TestCluster.start(directory, 2, 1)) {
             Member target = cluster.members().get(1);
             String guest = "fill_mib=640 random_pct=100 rate_mibs=0 disk_read=0 hb_ms=2000";
             Cli.of(cluster.nodes(), target)

@@ -31,7 +31,7 @@ class MigrationKillTest {
     private static final Random RANDOM = new Random(SEED);
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
-    static Path folder;
+    static Path directory;
 
     private static TestCluster cluster;
     private static MigrationKill kills;
@@ -40,7 +40,7 @@ class MigrationKillTest {
     @BeforeAll
     static void startCluster() throws IOException, InterruptedException {
         System.out.println("MigrationKillTest: repeat with -Dchaos.seed=" + SEED);
-        cluster = TestCluster.start(folder, 3, SEED);
+        cluster = TestCluster.start(directory, 3, SEED);
         kills = new MigrationKill(cluster);
         calmMs = kills.baselineCopyMs("calm");
         System.out.println("copying takes " + calmMs + " ms without a kill");

@@ -11,11 +11,11 @@ import dev.stardust.chaos.PairModel.Outcome;
 import dev.stardust.chaos.PairModel.Phase;
 import dev.stardust.chaos.PairModel.State;
 import dev.stardust.chaos.fault.TestCluster;
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.GuestLog.Heartbeat;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.ops.cli.demo.GuestLog;
+import dev.stardust.ops.cli.demo.GuestLog.Heartbeat;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
+import dev.stardust.vm.platform.DataLayout;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -218,7 +218,7 @@ class OperationPairsTest {
         int wantedMib = memoryMib == PairModel.FIRST_MIB ? 48 : PairModel.FIRST_MIB;
         int earlierBeats = heartbeats().size();
         deduplicated |=
-                list(source.vmFolder(VM)).anyMatch(file -> file.toString().endsWith(".active"));
+                list(source.vmDirectory(VM)).anyMatch(file -> file.toString().endsWith(".active"));
         List<Command> commands = List.of(pair.first(), pair.second());
         List<FutureTask<Cli.Answer>> running = new ArrayList<>();
         long startNs = System.nanoTime();
@@ -427,7 +427,7 @@ class OperationPairsTest {
             try {
                 return Files.readSymbolicLink(Path.of("/proc/" + pid + "/cwd"))
                         .toString()
-                        .startsWith(host.vmFolder(VM).toString());
+                        .startsWith(host.vmDirectory(VM).toString());
             } catch (IOException e) {
                 return false; // The process has just exited, or belongs to another user.
             }

@@ -6,10 +6,10 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.apiclient.ApiClient;
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.ops.demo.ProcessTable;
+import dev.stardust.ops.cli.demo.GuestLog;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.ProcessTable;
 import dev.stardust.ops.node.PendingWork;
 import java.io.IOException;
 import java.io.InputStream;
@@ -48,7 +48,7 @@ public record Operator(LocalCluster nodes, Member at) {
 
     /** Writes the text to a file and runs a command with that file as its last argument. */
     public Cli.Answer with(String line, String file) throws Exception {
-        return type(line + " " + Files.writeString(nodes.folder().resolve("file.yaml"), file));
+        return type(line + " " + Files.writeString(nodes.directory().resolve("file.yaml"), file));
     }
 
     /** Runs a script in a guest and returns its output. */

@@ -6,8 +6,8 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.GuestLog;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -32,14 +32,14 @@ class OvercommitTest {
     private static final int REFUSED = 6;
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
-    static Path folder;
+    static Path directory;
 
     private static LocalCluster nodes;
     private static Operator operator;
 
     @BeforeAll
     static void startNode() throws IOException {
-        nodes = new LocalCluster(folder, List.of("--memory-mib", Integer.toString(NODE_MIB)));
+        nodes = new LocalCluster(directory, List.of("--memory-mib", Integer.toString(NODE_MIB)));
         operator =
                 new Operator(nodes, nodes.add("node-1", "127.0.0.1", LocalCluster.freePortBase(1), command -> command));
         nodes.form(Operator.LIMIT_MS);

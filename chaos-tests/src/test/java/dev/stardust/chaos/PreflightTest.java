@@ -4,7 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.ops.launch.Installation;
+import dev.stardust.ops.setup.launch.Installation;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -20,13 +20,13 @@ class PreflightTest {
     private static final int TIMEOUT_S = 60;
 
     @TempDir
-    Path folder;
+    Path directory;
 
     private record Answer(int code, String said) {}
 
     /** Runs a function of the script on a machine without KVM. */
     private Answer without(String device, String commands) throws IOException, InterruptedException {
-        Path said = folder.resolve("said");
+        Path said = directory.resolve("said");
         ProcessBuilder bash = new ProcessBuilder(
                         "bash",
                         "-euc",
@@ -112,15 +112,15 @@ class PreflightTest {
 
     @Test
     void missingPackagesIncludeThoseForLinuxVms() throws IOException, InterruptedException {
-        Path empty = Files.createDirectory(folder.resolve("bin"));
+        Path empty = Files.createDirectory(directory.resolve("bin"));
         String hidden = "command() { return 1; }; id() { echo 1000; }; PATH=" + empty + " missing_packages %s >>"
-                + folder.resolve("packages") + "; PATH=$PATH:/usr/bin";
+                + directory.resolve("packages") + "; PATH=$PATH:/usr/bin";
         for (String purpose : new String[] {"node", "demo", "test", "linux", "lab"}) {
-            Files.deleteIfExists(folder.resolve("packages"));
+            Files.deleteIfExists(directory.resolve("packages"));
             without(
                     "/dev/absent",
                     "sort() { while read -r line; do echo \"$line\"; done; }; " + hidden.formatted(purpose));
-            var packages = Files.readAllLines(folder.resolve("packages"));
+            var packages = Files.readAllLines(directory.resolve("packages"));
             for (String wanted :
                     new String[] {"qemu-system-x86", "util-linux", "busybox-static", "mmdebstrap", "fakeroot", "uidmap"
                     }) {
@@ -161,14 +161,14 @@ class PreflightTest {
 
     @Test
     void nonAsciiFileNamesWorkInAnyLocale() throws IOException, InterruptedException {
-        Path disk = Files.write(folder.resolve("gr\u00fc\u00dfe \u4f60\u597d.raw"), new byte[4096]);
-        Path said = folder.resolve("said");
+        Path disk = Files.write(directory.resolve("gr\u00fc\u00dfe \u4f60\u597d.raw"), new byte[4096]);
+        Path said = directory.resolve("said");
         ProcessBuilder command = new ProcessBuilder(
                         Installation.home().resolve("stardust").toString(),
                         "image",
                         "import",
                         "--store",
-                        folder.resolve("store").toString(),
+                        directory.resolve("store").toString(),
                         "--name",
                         "hello",
                         disk.toString())
@@ -183,14 +183,14 @@ class PreflightTest {
     @Test
     void librariesAreNotUnpackedOnNoexecMounts() throws IOException, InterruptedException {
         Path mounts = Files.writeString(
-                folder.resolve("mounts"),
+                directory.resolve("mounts"),
                 "/dev/vda / ext4 rw 0 0\ntmpfs /tmp tmpfs rw,noexec 0 0\ntmpfs /tmp/ok tmpfs rw 0 0\n");
-        String choose = "source \"$1/scripts/build.sh\"; HOME=" + folder.resolve("home")
+        String choose = "source \"$1/scripts/build.sh\"; HOME=" + directory.resolve("home")
                 + "; unset XDG_CACHE_HOME; %s temp_folder " + mounts + "; echo $temp";
         // The test's directory may be under /tmp, which this mount table marks noexec.
-        String home = folder.startsWith("/tmp")
+        String home = directory.startsWith("/tmp")
                 ? "/var/tmp"
-                : folder.resolve("home/.cache/stardust").toString();
+                : directory.resolve("home/.cache/stardust").toString();
         assertEquals(new Answer(0, home + "\nwent on\n"), without("/dev/absent", choose.formatted("TMPDIR=/tmp/x")));
         assertEquals(new Answer(0, "/var/tmp\nwent on\n"), without("/dev/absent", choose.formatted("TMPDIR=/var/tmp")));
         Files.writeString(mounts, "/dev/vda / ext4 rw,noexec 0 0\n");

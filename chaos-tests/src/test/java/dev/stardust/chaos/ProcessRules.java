@@ -1,13 +1,13 @@
 package dev.stardust.chaos;
 
-import static dev.stardust.vm.process.ProcessKind.BOTH;
-import static dev.stardust.vm.process.ProcessKind.NODE;
-import static dev.stardust.vm.process.ProcessKind.WORKER;
+import static dev.stardust.vm.platform.ProcessKind.BOTH;
+import static dev.stardust.vm.platform.ProcessKind.NODE;
+import static dev.stardust.vm.platform.ProcessKind.WORKER;
 
 import com.tngtech.archunit.core.domain.Dependency;
 import com.tngtech.archunit.core.domain.JavaClass;
-import dev.stardust.vm.process.ProcessKind;
-import dev.stardust.vm.process.RunsIn;
+import dev.stardust.vm.platform.ProcessKind;
+import dev.stardust.vm.platform.RunsIn;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashSet;
@@ -16,6 +16,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 
 /** Finds the code that contradicts {@link RunsIn}, for {@link ArchitectureTest}. */
 final class ProcessRules {
@@ -25,16 +26,16 @@ final class ProcessRules {
 
     /** Actors and the cluster state. */
     private static final Pattern CLUSTER = Pattern.compile(
-            "org\\.apache\\.(pekko|ratis)\\..*" + "|dev\\.stardust\\.(vm\\.catalog\\..*|cluster\\.registry\\..*)");
+            "org\\.apache\\.(pekko|ratis)\\..*" + "|dev\\.stardust\\.(vm\\.state\\..*|cluster\\.kv\\..*)");
 
     /** The uses of worker code from outside a worker. */
     private static final Set<String> ALLOWED = Set.of(
             // These name the main class of a worker process, or run a worker in the node's process.
             "ops.node.ClusterSession -> ops.node.WorkerMain",
             "ops.node.EmbeddedNode -> ops.node.WorkerMain",
-            "vm.selftest.SelfTestProcess -> vm.selftest.SelfTestMain",
-            "vm.worker.InProcessWorkers -> vm.worker.WorkerOp",
-            "vm.worker.InProcessWorkers -> vm.worker.WorkerRuntime");
+            "vm.machine.selftest.SelfTestProcess -> vm.machine.selftest.worker.SelfTestMain",
+            "vm.worker.client.InProcessWorkers -> vm.worker.server.WorkerOp",
+            "vm.worker.client.InProcessWorkers -> vm.worker.server.WorkerRuntime");
 
     private ProcessRules() {}
 
@@ -47,6 +48,19 @@ final class ProcessRules {
             }
         }
         return unmarked;
+    }
+
+    static Set<String> packagesOfBothProcesses(List<JavaClass> product) {
+        Set<String> mixed = packagesOf(product, WORKER);
+        mixed.retainAll(packagesOf(product, NODE));
+        return mixed;
+    }
+
+    private static Set<String> packagesOf(List<JavaClass> product, ProcessKind kind) {
+        return product.stream()
+                .filter(type -> runsIn(type, kind))
+                .map(JavaClass::getPackageName)
+                .collect(Collectors.toCollection(TreeSet::new));
     }
 
     /** Starts from worker code and shared code, and follows their dependencies through the lower modules. */

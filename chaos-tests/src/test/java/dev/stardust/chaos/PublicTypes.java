@@ -25,6 +25,9 @@ final class PublicTypes {
     /** JNR implements this interface in a class loader of its own. */
     private static final Set<String> USED_BY_REFLECTION = Set.of("cluster.security.cipher.CryptoLibrary");
 
+    /** The tests of the worker's server send it raw frames. */
+    private static final String USED_BY_TESTS = "vm.worker.protocol.Frames";
+
     private static final Pattern REFERENCE = Pattern.compile("dev/stardust/((?:[a-z0-9]+/)+)([A-Z]\\w*)");
 
     private PublicTypes() {}
@@ -32,6 +35,7 @@ final class PublicTypes {
     /** A type in the public signatures of a used type counts as used. */
     static Set<String> usedOnlyInTheirPackage(List<JavaClass> product, Iterable<JavaClass> users) throws IOException {
         Set<String> needed = new HashSet<>(USED_BY_REFLECTION);
+        needed.add(USED_BY_TESTS);
         for (JavaClass user : users) {
             addTypesOfOtherPackages(user, needed);
         }

@@ -8,8 +8,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chaos.Cli.Answer;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
@@ -41,7 +41,7 @@ class RegistryTest {
     private static final String USERS = "ann:$2b$04$JLP8jq1Ooj2AkPv22xupA.5PdSzfjLeL.nsAOslEfobv8U3bhCz5W\n";
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
-    static Path folder;
+    static Path directory;
 
     private static LocalCluster nodes;
     private static Process registry;
@@ -50,7 +50,7 @@ class RegistryTest {
 
     @BeforeAll
     static void start() throws Exception {
-        nodes = new LocalCluster(folder);
+        nodes = new LocalCluster(directory);
         int base = LocalCluster.freePortBase(1);
         host = "127.0.0.1:" + (base + 9);
         startRegistry();
@@ -60,9 +60,9 @@ class RegistryTest {
         nodes.start(node);
         nodes.awaitState(node, "standby", TIMEOUT_MS);
         environment = new HashMap<>(Cli.of(nodes, node).environment());
-        environment.put("REGISTRY_AUTH_FILE", folder.resolve("none.json").toString());
-        environment.put("HOME", folder.toString());
-        environment.put("XDG_CONFIG_HOME", folder.toString());
+        environment.put("REGISTRY_AUTH_FILE", directory.resolve("none.json").toString());
+        environment.put("HOME", directory.toString());
+        environment.put("XDG_CONFIG_HOME", directory.toString());
         cli("cluster", "init").ok();
         nodes.awaitState(node, "member", TIMEOUT_MS);
         fill("team/app:1.2", "7");
@@ -70,18 +70,18 @@ class RegistryTest {
     }
 
     private static void startRegistry() throws IOException {
-        Files.writeString(folder.resolve("users"), USERS);
+        Files.writeString(directory.resolve("users"), USERS);
         Path config = Files.writeString(
-                folder.resolve("registry.yml"),
+                directory.resolve("registry.yml"),
                 String.join(
                         "\n",
                         "version: 0.1",
-                        "storage: {filesystem: {rootdirectory: " + folder.resolve("store") + "}}",
+                        "storage: {filesystem: {rootdirectory: " + directory.resolve("store") + "}}",
                         "http: {addr: '" + host + "'}",
-                        "auth: {htpasswd: {realm: test, path: " + folder.resolve("users") + "}}"));
+                        "auth: {htpasswd: {realm: test, path: " + directory.resolve("users") + "}}"));
         registry = new ProcessBuilder("docker-registry", "serve", config.toString())
                 .redirectErrorStream(true)
-                .redirectOutput(folder.resolve("registry.log").toFile())
+                .redirectOutput(directory.resolve("registry.log").toFile())
                 .start();
         eventually(() -> new Socket(InetAddress.getLoopbackAddress(), Integer.parseInt(host.split(":")[1])).close());
     }
@@ -116,9 +116,9 @@ class RegistryTest {
 
     /** An image with a layer of a few files, copied into the registry by skopeo. */
     private static void fill(String name, String user) throws Exception {
-        Path root = Files.createDirectories(folder.resolve("root/bin"));
+        Path root = Files.createDirectories(directory.resolve("root/bin"));
         Files.writeString(root.resolve("hello"), "#!/bin/sh\necho hello\n");
-        Path tar = folder.resolve("layer.tar");
+        Path tar = directory.resolve("layer.tar");
         External.run(
                 TOOL_TIMEOUT_S,
                 List.of(
@@ -130,7 +130,7 @@ class RegistryTest {
                         "-C",
                         root.getParent().toString(),
                         "."));
-        Path layout = Files.createTempDirectory(folder, "layout");
+        Path layout = Files.createTempDirectory(directory, "layout");
         Map<String, Object> layer = blob(layout, "layer.v1.tar", Files.readAllBytes(tar));
         Map<String, Object> config = blob(
                 layout,
@@ -174,7 +174,7 @@ class RegistryTest {
         String name = host + "/team/app:1.2";
         cli("image", "pull", name).refused(REFUSED, "denies access to team/app", "podman login " + host);
         String auth = Base64.getEncoder().encodeToString("ann:pass".getBytes(StandardCharsets.UTF_8));
-        Files.writeString(folder.resolve("none.json"), "{\"auths\":{\"" + host + "\":{\"auth\":\"" + auth + "\"}}}");
+        Files.writeString(directory.resolve("none.json"), "{\"auths\":{\"" + host + "\":{\"auth\":\"" + auth + "\"}}}");
 
         Answer pulled = cli("image", "pull", name).ok();
         assertTrue(pulled.out().startsWith("team-app-1-2: "), pulled::toString);
@@ -211,7 +211,7 @@ class RegistryTest {
         assertEquals(
                 "{\"User\":\"7\",\"Env\":[\"A=b c\"],\"Cmd\":[\"/bin/hello\"],\"WorkingDir\":\"/bin\",\"Labels\":{\"team\":\"a\"}}",
                 config.path("config").toString());
-        Path copy = folder.resolve("copy");
+        Path copy = directory.resolve("copy");
         skopeo("copy", "--src-tls-verify=false", "--src-creds=ann:pass", at("copy:2"), "dir:" + copy);
         String layer = JSON.readTree(copy.resolve("manifest.json").toFile())
                 .path("layers")

@@ -4,8 +4,8 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.fault.TestCluster;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.FutureTask;
@@ -25,7 +25,7 @@ class RolloutFaultTest {
     private static final String GOOD = "rate_mibs=0 seed=1";
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
-    Path folder;
+    Path directory;
 
     private TestCluster cluster;
     private Member leader;
@@ -33,7 +33,7 @@ class RolloutFaultTest {
 
     @BeforeEach
     void deployOneVmPerHost() throws Exception {
-        cluster = TestCluster.start(folder, 3, 23);
+        cluster = TestCluster.start(directory, 3, 23);
         leader = cluster.leader();
         Member other = cluster.members().stream()
                 .filter(host -> !host.equals(leader))

@@ -11,11 +11,11 @@ import dev.stardust.chaos.fault.TestCluster;
 import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.security.JoinToken;
 import dev.stardust.cluster.security.Trust;
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.GuestThread;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.ops.launch.TokenFile;
+import dev.stardust.ops.cli.demo.GuestLog;
+import dev.stardust.ops.cli.demo.GuestThread;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
+import dev.stardust.ops.setup.launch.TokenFile;
 import java.io.EOFException;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -44,9 +44,9 @@ class SecureClusterTest {
     private static final int TLS_ALERT = 0x15;
 
     @Test
-    void vmKeepsRunningThroughTlsSwitchRecoveryAndRestore(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path folder)
+    void vmKeepsRunningThroughTlsSwitchRecoveryAndRestore(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path directory)
             throws Exception {
-        try (TestCluster cluster = TestCluster.start(folder, 2, 19)) {
+        try (TestCluster cluster = TestCluster.start(directory, 2, 19)) {
             LocalCluster nodes = cluster.nodes();
             Member first = nodes.member("node-1");
             Member second = nodes.member("node-2");
@@ -61,7 +61,7 @@ class SecureClusterTest {
                     secure.get().err());
             assertTrue(operator.out("cluster status --node https://127.0.0.1:" + second.portBase())
                     .contains(", with TLS"));
-            assertStrangersAreRefused(first, Trust.of(folder.resolve(TokenFile.AUTHORITY)));
+            assertStrangersAreRefused(first, Trust.of(directory.resolve(TokenFile.AUTHORITY)));
 
             Member third = nodes.add("node-3", "127.0.0.1", LocalCluster.freePortBase(1), command -> command);
             nodes.start(third);
@@ -79,11 +79,11 @@ class SecureClusterTest {
             there.type(join + " --token " + foreign).refused(6, "different cluster");
             there.out(join); // On one machine, the API token is enough.
             operator.out("run --name gone --memory 32MiB --host node-3 --restart always --args rate_mibs=0");
-            operator.out("cluster backup " + folder.resolve("backup"));
+            operator.out("cluster backup " + directory.resolve("backup"));
             operator.out("rm --force gone");
             operator.type("cluster backup " + first.data().resolve("id.json"))
                     .refused(2, "only a new file or an earlier backup");
-            operator.type("cluster restore " + folder.resolve("backup") + " --data " + first.data())
+            operator.type("cluster restore " + directory.resolve("backup") + " --data " + first.data())
                     .refused(4, "is running: omit --data");
             operator.out("migrate web --to node-3");
             String worker = there.of("web", "workerPid");
@@ -104,7 +104,7 @@ class SecureClusterTest {
 
             nodes.start(first);
             there.await("/cluster", "alive", "2");
-            there.out("cluster restore --yes " + folder.resolve("backup"));
+            there.out("cluster restore --yes " + directory.resolve("backup"));
             operator.await("/vms/gone", "state", "failed");
             assertEquals(
                     "it was never started on this host", operator.of("gone", "reason"), "no restart must be pending");
@@ -121,8 +121,8 @@ class SecureClusterTest {
     @Test
     @Tag("soak")
     void interruptedTlsSwitchThatMissedAHostFinishesWithoutFailover(
-            @TempDir(cleanup = CleanupMode.ON_SUCCESS) Path folder) throws Exception {
-        try (TestCluster cluster = TestCluster.start(folder, 3, 19)) {
+            @TempDir(cleanup = CleanupMode.ON_SUCCESS) Path directory) throws Exception {
+        try (TestCluster cluster = TestCluster.start(directory, 3, 19)) {
             LocalCluster nodes = cluster.nodes();
             Member first = nodes.member("node-1");
             Member second = nodes.member("node-2");
@@ -173,7 +173,7 @@ class SecureClusterTest {
             assertTrue(last.out("cluster status").contains(", with TLS"));
             kept.forEach(operator::awaitFailoverReady);
             assertEquals(guests, guests(nodes, kept));
-            assertStrangersAreRefused(second, Trust.of(folder.resolve(TokenFile.AUTHORITY)));
+            assertStrangersAreRefused(second, Trust.of(directory.resolve(TokenFile.AUTHORITY)));
         }
     }
 

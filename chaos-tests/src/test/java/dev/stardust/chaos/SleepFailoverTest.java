@@ -3,7 +3,7 @@ package dev.stardust.chaos;
 import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Tag;
@@ -36,7 +36,7 @@ class SleepFailoverTest {
             nodes.awaitState(old, "member", Operator.LIMIT_MS);
             new Operator(nodes, old).out("wake idle");
             assertEquals("2", user.of("idle", "epoch"));
-            eventually("the old host has given up its copy", () -> Files.notExists(old.vmFolder("idle")));
+            eventually("the old host has given up its copy", () -> Files.notExists(old.vmDirectory("idle")));
         }
     }
 }

@@ -3,8 +3,8 @@ package dev.stardust.chaos;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.net.ShapedLink;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
@@ -25,11 +25,11 @@ class SlowLinkTest {
     private static final int RANDOM_BYTES = 64 << 20;
 
     @Test
-    void anImportReachesTheOtherHost(@TempDir Path folder) throws Exception {
-        Path disk = writeDisk(folder.resolve("disk.raw"));
+    void anImportReachesTheOtherHost(@TempDir Path directory) throws Exception {
+        Path disk = writeDisk(directory.resolve("disk.raw"));
         try (Teardown teardown = new Teardown()) {
             ShapedLink link = teardown.add(ShapedLink.create("sdslow", "10.213.17.", new ShapedLink.Shape(10, 0, 0)));
-            LocalCluster nodes = teardown.add(new LocalCluster(folder, List.of()));
+            LocalCluster nodes = teardown.add(new LocalCluster(directory, List.of()));
             Member near = nodes.add("near", link.first().address(), PORT_BASE, link.first()::wrap);
             nodes.add("far", link.second().address(), PORT_BASE, link.second()::wrap);
             nodes.form(Operator.LIMIT_MS);

@@ -19,9 +19,9 @@ import dev.stardust.cluster.security.TlsStage;
 import dev.stardust.cluster.security.Trust;
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.GuestLog;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import dev.stardust.ops.resource.Clusters;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -55,8 +55,9 @@ class TeamTest {
     private Operator admin;
 
     @Test
-    void sharesAClusterAndShutsALostHostOut(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path folder) throws Exception {
-        try (TestCluster cluster = TestCluster.start(folder, 1, 19)) {
+    void sharesAClusterAndShutsALostHostOut(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path directory)
+            throws Exception {
+        try (TestCluster cluster = TestCluster.start(directory, 1, 19)) {
             nodes = cluster.nodes();
             admin = new Operator(nodes, nodes.member("node-1"));
             admin.type("token create ann").refused(6, "need TLS", "cluster secure");
@@ -80,14 +81,14 @@ class TeamTest {
             admin.out("prune");
             admin.out("cluster check");
 
-            admin.out("cluster backup " + folder.resolve("backup"));
+            admin.out("cluster backup " + directory.resolve("backup"));
             admin.out("token revoke ann");
             eventually(() -> ann.run("ps").refused(6, "token ann is revoked"));
             Path lost = loseHost(third);
             assertShutOut(lost, second.at());
 
             admin.out("migrate web --to node-1");
-            admin.out("cluster restore --yes " + folder.resolve("backup"));
+            admin.out("cluster restore --yes " + directory.resolve("backup"));
             assertEquals("", admin.out("token ls -q"));
             assertShutOut(lost, admin.at());
             assertEquals("running", admin.of("web", "state"));
@@ -102,9 +103,9 @@ class TeamTest {
 
     @Test
     @Tag("soak")
-    void rotatesTheTokenAndTheCaWhileClientsAndMigrationsRun(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path folder)
+    void rotatesTheTokenAndTheCaWhileClientsAndMigrationsRun(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path directory)
             throws Exception {
-        try (TestCluster cluster = TestCluster.start(folder, 3, 20)) {
+        try (TestCluster cluster = TestCluster.start(directory, 3, 20)) {
             nodes = cluster.nodes();
             admin = new Operator(nodes, nodes.member("node-1"));
             admin.out("cluster secure --host-keys");
@@ -184,7 +185,7 @@ class TeamTest {
 
     private Cli remote() {
         return new Cli(
-                Map.of("XDG_CONFIG_HOME", nodes.folder().resolve("config").toString()));
+                Map.of("XDG_CONFIG_HOME", nodes.directory().resolve("config").toString()));
     }
 
     private Cli logIn(String name, String rights, Operator node) throws Exception {
@@ -192,13 +193,14 @@ class TeamTest {
                 .ok()
                 .json();
         Path token = Files.writeString(
-                nodes.folder().resolve(name), "\uFEFF" + created.path("token").asText() + "\r\n");
+                nodes.directory().resolve(name),
+                "\uFEFF" + created.path("token").asText() + "\r\n");
         eventually(() -> assertTrue(node.out("token ls -q").lines().anyMatch(name::equals)));
         String address = "127.0.0.1:" + node.at().portBase();
         Cli user = remote();
         user.fed(token, "login", address).refused(6, created.path("fingerprint").asText());
         user.fed(
-                        Files.writeString(nodes.folder().resolve("wrong"), "wrong"),
+                        Files.writeString(nodes.directory().resolve("wrong"), "wrong"),
                         "login",
                         address,
                         "--fingerprint",
@@ -228,7 +230,7 @@ class TeamTest {
         ann.run(("run --name ann-2 --net nat" + SMALL).split(" ")).refused(6, "--allow-nat");
         admin.out("run --name ann-nat --net nat" + SMALL);
         ann.run("clone", "ann-nat", "--name", "ann-2").refused(6, "--allow-nat");
-        ann.run("cp", "ann-nat:/etc/passwd", nodes.folder().resolve("passwd").toString())
+        ann.run("cp", "ann-nat:/etc/passwd", nodes.directory().resolve("passwd").toString())
                 .refused(6, "cannot act inside");
         ann.run("port-forward", "web", ":80").refused(6, "limited to names that start with 'ann'");
         assertOwnImagesAreFound(ann);
@@ -243,16 +245,16 @@ class TeamTest {
 
     /** This cluster has no kernel and the ISO is no ISO, so both commands fail after they have found their image. */
     private void assertOwnImagesAreFound(Cli ann) throws Exception {
-        Path archive = ContainerArchive.write(nodes.folder().resolve("app.tar"), "{}");
+        Path archive = ContainerArchive.write(nodes.directory().resolve("app.tar"), "{}");
         ann.run("load", "-i", archive.toString()).ok();
         ann.run("run", "--net", "none", "app", "true").refused(125, "kernel");
-        Path iso = Files.write(nodes.folder().resolve("disc.iso"), new byte[1 << 20]);
+        Path iso = Files.write(nodes.directory().resolve("disc.iso"), new byte[1 << 20]);
         ann.run("run", "-d", iso.toString()).refused(1, "the CD of VM ann-disc is not an ISO");
     }
 
     /** Returns a copy of the lost host's credentials. */
     private Path loseHost(Operator host) throws Exception {
-        Path copy = Files.createDirectory(nodes.folder().resolve("lost"));
+        Path copy = Files.createDirectory(nodes.directory().resolve("lost"));
         Files.copy(nodes.tokenFile(), copy.resolve("token"));
         for (String file : List.of("host.key", "authority.key", "authority.pem")) {
             Files.copy(host.at().data().resolve(file), copy.resolve(file));

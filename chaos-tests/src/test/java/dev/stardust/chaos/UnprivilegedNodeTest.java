@@ -6,9 +6,9 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.net.Network;
 import dev.stardust.chaos.net.Network.Namespace;
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.GuestLog;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -25,7 +25,7 @@ class UnprivilegedNodeTest {
     private static final int FORWARDED = 18_082;
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
-    Path folder;
+    Path directory;
 
     private static List<String> withoutRights(List<String> command) {
         List<String> all = new ArrayList<>(List.of("setpriv", "--bounding-set=-all", "--inh-caps=-all"));
@@ -36,7 +36,7 @@ class UnprivilegedNodeTest {
     @Test
     void guestsHaveANetworkWithoutABridge() throws IOException, InterruptedException {
         try (Network network = Network.create("sdn", "10.215.0.");
-                LocalCluster nodes = new LocalCluster(folder)) {
+                LocalCluster nodes = new LocalCluster(directory)) {
             Namespace host = network.add("node-1");
             Namespace outside = network.add("outside");
             External.run(10, List.of("ip", "-n", host.name(), "route", "add", "default", "via", outside.address()));

@@ -12,10 +12,10 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.fault.TestCluster;
 import dev.stardust.chaos.jvm.JvmCluster;
 import dev.stardust.cluster.background.Background;
-import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.ops.member.FileWork;
+import dev.stardust.ops.api.FileTask;
+import dev.stardust.ops.cli.context.Jobs;
+import dev.stardust.ops.cli.demo.GuestLog;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -40,14 +40,14 @@ import org.junit.jupiter.api.io.TempDir;
 class UpkeepDecisionsTest {
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
-    static Path folder;
+    static Path directory;
 
     private static TestCluster cluster;
     private static Operator operator;
 
     @BeforeAll
     static void start() throws Exception {
-        cluster = TestCluster.start(new JvmCluster(folder), 3, 19);
+        cluster = TestCluster.start(new JvmCluster(directory), 3, 19);
         operator = new Operator(cluster.nodes(), cluster.members().get(0));
         for (Member host : cluster.members()) {
             cluster.api().post("/nodes/" + host.name() + "/labels", Map.of("labels", Map.of("rack", host.name())));
@@ -112,7 +112,7 @@ class UpkeepDecisionsTest {
             operator.await("/jobs/" + job, "message", "the migration was cancelled");
         }
         operator.type("inspect torn").refused(3, "torn");
-        Path onTarget = cluster.nodes().member("node-2").vmFolder("torn");
+        Path onTarget = cluster.nodes().member("node-2").vmDirectory("torn");
         eventually("the target has no copy", () -> Files.notExists(onTarget));
     }
 
@@ -193,7 +193,7 @@ class UpkeepDecisionsTest {
         operator.type("migrate kept --to node-2").refused(6, "was not moved (ABORTED): target host node-2 ");
         eventually(
                 "the target has removed the VM's record and directory",
-                () -> !Files.isSymbolicLink(inTheWay) && Files.notExists(target.vmFolder("kept")));
+                () -> !Files.isSymbolicLink(inTheWay) && Files.notExists(target.vmDirectory("kept")));
         Instant before = Instant.now();
         int earlier = operator.out("logs kept").length();
         operator.out("migrate kept --to node-2");
@@ -410,13 +410,13 @@ class UpkeepDecisionsTest {
                         "name",
                         name,
                         "path",
-                        Files.write(folder.resolve(name), bytes).toRealPath().toString()));
+                        Files.write(directory.resolve(name), bytes).toRealPath().toString()));
         return bytes;
     }
 
     private static long diskBytes() {
         return cluster.members().stream()
-                .mapToLong(host -> Long.parseLong(FileWork.done(() -> External.run(
+                .mapToLong(host -> Long.parseLong(FileTask.done(() -> External.run(
                                 10,
                                 List.of(
                                         "du",

@@ -7,9 +7,9 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.fault.TestCluster;
 import dev.stardust.chaos.jvm.JvmCluster;
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.GuestLog;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -32,14 +32,14 @@ class UpkeepTest {
     static final String IDLE = "rate_mibs=0 hb_ms=200 disk_read=0";
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
-    static Path folder;
+    static Path directory;
 
     private static TestCluster cluster;
     private static Operator operator;
 
     @BeforeAll
     static void start() throws Exception {
-        cluster = TestCluster.start(new JvmCluster(folder).withProcesses("node-3"), 3, 19);
+        cluster = TestCluster.start(new JvmCluster(directory).withProcesses("node-3"), 3, 19);
         operator = new Operator(cluster.nodes(), cluster.members().get(0));
         for (Member host : cluster.members()) {
             cluster.api().post("/nodes/" + host.name() + "/labels", Map.of("labels", Map.of("rack", host.name())));
@@ -227,7 +227,7 @@ class UpkeepTest {
             operator.type("prune").refused(6, "node-3", "garbage collection needs all hosts");
             assertTrue(operator.out("drain node-3").contains("pet stays: host node-3 "));
             operator.out("node ready node-3");
-            eventually(() -> assertTrue(Files.readString(folder.resolve("nodes.log"), StandardCharsets.ISO_8859_1)
+            eventually(() -> assertTrue(Files.readString(directory.resolve("nodes.log"), StandardCharsets.ISO_8859_1)
                     .contains("its host's lease has ended")));
         } finally {
             Operator.signal("CONT", LocalCluster.nodeProcesses(frozen));
@@ -236,7 +236,7 @@ class UpkeepTest {
         operator.at("node-3").out("pause pet");
         operator.out("unpause pet");
         operator.await("/snapshots", "", "left behind on node-3");
-        eventually("node-3 has deleted the old disk of web", () -> !Files.exists(frozen.vmFolder("web")));
+        eventually("node-3 has deleted the old disk of web", () -> !Files.exists(frozen.vmDirectory("web")));
         operator.await("/vms/pet", "workerPid", other);
         operator.await("/vms/pet", "state", "running");
         operator.out("deployment rm --force fence");

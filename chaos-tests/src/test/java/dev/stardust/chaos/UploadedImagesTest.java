@@ -6,8 +6,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.Cli.Answer;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.file.Files;
@@ -37,7 +37,7 @@ class UploadedImagesTest {
     private static final int MIB = 1 << 20;
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
-    static Path folder;
+    static Path directory;
 
     private static LocalCluster nodes;
     private static Member node;
@@ -45,7 +45,7 @@ class UploadedImagesTest {
 
     @BeforeAll
     static void startCluster() throws IOException {
-        nodes = new LocalCluster(folder);
+        nodes = new LocalCluster(directory);
         node = nodes.add("far", "127.0.0.1", LocalCluster.freePortBase(1), command -> {
             List<String> all = new ArrayList<>(List.of("setpriv", "--bounding-set=-all", "--inh-caps=-all"));
             all.addAll(command);
@@ -69,7 +69,7 @@ class UploadedImagesTest {
     }
 
     private static Path disk(String name, int mib) throws IOException {
-        Path file = folder.resolve(name);
+        Path file = directory.resolve(name);
         byte[] part = new byte[MIB];
         new Random(mib).nextBytes(part);
         try (OutputStream out = Files.newOutputStream(file)) {
@@ -109,7 +109,7 @@ class UploadedImagesTest {
                 new ProcessBuilder(Cli.command(List.of(), "image", "import", disk.toString(), "--name", "cut"));
         typed.environment().putAll(cli.environment());
         Process first = typed.redirectErrorStream(true)
-                .redirectOutput(folder.resolve("first.log").toFile())
+                .redirectOutput(directory.resolve("first.log").toFile())
                 .start();
         eventually("more than 4 MiB are uploaded", () -> sent() > 4 * MIB);
         first.destroyForcibly().waitFor();
@@ -129,20 +129,20 @@ class UploadedImagesTest {
     void standardInputAndDirectoriesAreUploaded() throws Exception {
         List<Path> earlier = uploads();
         Path raw = disk("small.raw", 4);
-        Path packed = folder.resolve("small.qcow2");
+        Path packed = directory.resolve("small.qcow2");
         External.run(60, List.of("qemu-img", "convert", "-O", "qcow2", raw.toString(), packed.toString()));
         cli.fed(packed, "image", "import", "-", "--name", "piped").ok();
         assertEquals(sha256(raw), inspect("piped").path("sha256").asText());
         cli.fed(packed, "image", "import", "-").refused(2, "--name");
 
-        Path tree = Files.createDirectories(folder.resolve("home/Tree_1.0"));
+        Path tree = Files.createDirectories(directory.resolve("home/Tree_1.0"));
         Files.writeString(Files.createDirectory(tree.resolve("bin")).resolve("sh"), "#!");
         somebodys(tree.getParent());
         Answer imported = cli.run("image", "import", tree.toString()).ok();
         assertTrue(imported.out().startsWith("tree-1-0: "), imported::toString);
         assertEquals(earlier, uploads());
 
-        Path page = somebodys(Files.writeString(folder.resolve("debian.qcow2"), "<!DOCTYPE html><p>Not found"));
+        Path page = somebodys(Files.writeString(directory.resolve("debian.qcow2"), "<!DOCTYPE html><p>Not found"));
         cli.run("image", "import", page.toString())
                 .refused(REFUSED, page + " is not a disk image: it seems to be a web page");
         cli.run("image", "import", raw.toString(), "--name", "piped")
@@ -151,7 +151,7 @@ class UploadedImagesTest {
 
     @Test
     void imagesCanBeNamedTracedAndRemoved() throws Exception {
-        Path raw = folder.resolve("named.raw");
+        Path raw = directory.resolve("named.raw");
         Files.write(raw, new byte[MIB]);
         cli.run("image", "import", raw.toString()).ok();
         cli.run("image", "tag", "named", "used").ok();
@@ -164,7 +164,7 @@ class UploadedImagesTest {
         String asked = cli.run("image", "prune").ok().out();
         assertTrue(asked.contains("spare "), asked);
         assertEquals("spare", inspect("spare").path("name").asText(), "without -a, no image is removed");
-        Path no = Files.writeString(folder.resolve("no"), "n\n");
+        Path no = Files.writeString(directory.resolve("no"), "n\n");
         cli.fed(no, "image", "prune", "-a").ok();
         inspect("spare");
         cli.run("image", "rm", "spare").ok();

@@ -5,8 +5,8 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.fault.TestCluster;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -25,16 +25,16 @@ class WatchingTest {
     private static final int LIMIT_MS = 120_000;
 
     @Test
-    void eventsOutlastARestartAndAFailingDrainReportsItsCause(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path folder)
+    void eventsOutlastARestartAndAFailingDrainReportsItsCause(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path directory)
             throws Exception {
-        try (TestCluster cluster = TestCluster.start(folder, 2, 19)) {
+        try (TestCluster cluster = TestCluster.start(directory, 2, 19)) {
             LocalCluster nodes = cluster.nodes();
             Member first = nodes.member("node-1");
             Cli cli = Cli.of(nodes, first);
-            Path output = folder.resolve("events");
+            Path output = directory.resolve("events");
             ProcessBuilder command = new ProcessBuilder(Cli.command(List.of(), "events", "-f", "-n", "1000"))
                     .redirectOutput(output.toFile())
-                    .redirectError(folder.resolve("errors").toFile());
+                    .redirectError(directory.resolve("errors").toFile());
             command.environment().putAll(cli.environment());
             Process events = command.start();
             try {
@@ -58,7 +58,7 @@ class WatchingTest {
                     nodes.member("node-2"),
                     32,
                     "fill_mib=4 ws_mib=2 rate_mibs=1 disk_kibs=64 disk_ws_mib=1 hb_ms=250");
-            Path vms = first.vmFolder("web").getParent();
+            Path vms = first.vmDirectory("web").getParent();
             LocalCluster.deleteTree(vms);
             Files.createFile(vms);
             Cli.Answer drain = cli.runLong("drain", "node-2", "--watch");

@@ -9,8 +9,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.check.GuestWatch;
 import dev.stardust.chaos.check.RunningVcpu;
 import dev.stardust.chaos.fault.TestCluster;
-import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.context.Jobs;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.net.UnixDomainSocketAddress;
 import java.nio.channels.SocketChannel;
@@ -29,14 +29,14 @@ class WorkerKillTest {
     private static final String GUEST = "fill_mib=8 ws_mib=4 rate_mibs=8 disk_kibs=128 disk_ws_mib=1 hb_ms=250";
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
-    static Path folder;
+    static Path directory;
 
     private static TestCluster cluster;
     private static Member host;
 
     @BeforeAll
     static void startCluster() throws IOException {
-        cluster = TestCluster.start(folder, 1, 7);
+        cluster = TestCluster.start(directory, 1, 7);
         host = cluster.members().get(0);
     }
 

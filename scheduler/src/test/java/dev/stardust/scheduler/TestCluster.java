@@ -2,31 +2,31 @@ package dev.stardust.scheduler;
 
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.cluster.kv.Change;
+import dev.stardust.cluster.kv.KvState;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.cluster.kv.Txn;
 import dev.stardust.cluster.membership.HostAddress;
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.cluster.registry.Txn;
 import dev.stardust.cluster.ring.Zones;
-import dev.stardust.vm.catalog.HostEntry;
-import dev.stardust.vm.catalog.HostLabels;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
-import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.Hypervisor;
-import dev.stardust.vm.spec.Rules;
+import dev.stardust.vm.spec.MachineOptions;
+import dev.stardust.vm.spec.RunPolicy;
 import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.HostEntry;
+import dev.stardust.vm.state.HostLabels;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.Placement;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.VmEntry;
 import java.util.List;
 import java.util.Map;
 
 /** A cluster state in memory, with hosts and test guests of one vCPU. */
 public final class TestCluster {
-    private RegistryState state = RegistryState.EMPTY;
+    private KvState state = KvState.EMPTY;
 
     public TestCluster write(Op... ops) {
         state = state.apply(1, state.index() + 1, new Txn("t" + state.index(), List.of(), List.of(ops)))
@@ -60,7 +60,7 @@ public final class TestCluster {
 
     /** Applies a transaction whose conditions must hold. */
     public TestCluster commit(Change<?> change) {
-        RegistryState.Applied applied =
+        KvState.Applied applied =
                 state.apply(1, state.index() + 1, new Txn("t" + state.index(), change.when(), change.then()));
         assertTrue(applied.result().applied());
         state = applied.state();
@@ -75,9 +75,9 @@ public final class TestCluster {
                         .build())
                 .deployment(deployment)
                 .build()
-                .under(Rules.builder()
-                        .restart(Rules.Restart.ALWAYS)
-                        .from(Rules.Origin.IMAGE)
+                .under(RunPolicy.builder()
+                        .restart(RunPolicy.Restart.ALWAYS)
+                        .from(RunPolicy.Origin.IMAGE)
                         .build());
     }
 
@@ -85,7 +85,7 @@ public final class TestCluster {
         return vm.with(vm.spec().withVolumes(List.of(new VolumeMount(volume, "/data", readOnly, 64))));
     }
 
-    public RegistryState state() {
+    public KvState state() {
         return state;
     }
 
@@ -97,14 +97,14 @@ public final class TestCluster {
                 .boot(Boot.TEST_GUEST)
                 .disks(List.of())
                 .networks(List.of())
-                .extras(Extras.NONE)
+                .extras(MachineOptions.NONE)
                 .spread("")
                 .hypervisor(Hypervisor.AUTO)
                 .build();
         return VmEntry.builder().spec(spec).build();
     }
 
-    public Picture picture() {
-        return Picture.of(state);
+    public ClusterState clusterState() {
+        return ClusterState.of(state);
     }
 }

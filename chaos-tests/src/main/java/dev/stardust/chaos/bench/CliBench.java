@@ -6,9 +6,9 @@ import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.linux.ContainerArchive;
 import dev.stardust.chaos.report.GuestRunner;
 import dev.stardust.chaos.soak.Version;
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.ProcessTable;
+import dev.stardust.ops.cli.demo.GuestLog;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.ProcessTable;
 import dev.stardust.ops.resource.Snapshots;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -89,7 +89,7 @@ record CliBench(List<String> program, LocalCluster cluster, Timings took) {
             run("clone idle --name copy");
             run("exec copy true");
         });
-        ProcessTable.inFolder("qemu-system", cluster.members().get(0).vmFolder("copy"))
+        ProcessTable.inDirectory("qemu-system", cluster.members().get(0).vmDirectory("copy"))
                 .forEach(qemu -> took.add("CPU time of that clone's QEMU", (double) ProcessTable.cpuMs(qemu)));
         run("rm --force copy");
         if (GuestRunner.kvm().usable()) {

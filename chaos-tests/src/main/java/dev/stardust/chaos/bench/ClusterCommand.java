@@ -12,17 +12,17 @@ import dev.stardust.chaos.report.GuestRunner;
 import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.ops.apiclient.ApiClient;
-import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.context.Jobs;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import dev.stardust.scheduler.host.Fence;
 import dev.stardust.scheduler.placement.CpuNeed;
 import dev.stardust.scheduler.placement.Decision;
-import dev.stardust.scheduler.placement.Demand;
 import dev.stardust.scheduler.placement.HostCpus;
 import dev.stardust.scheduler.placement.HostView;
+import dev.stardust.scheduler.placement.PlacementRequest;
 import dev.stardust.scheduler.placement.Placer;
-import dev.stardust.vm.catalog.HostState;
-import dev.stardust.vm.spec.Rules;
+import dev.stardust.vm.spec.RunPolicy;
+import dev.stardust.vm.state.HostState;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -232,14 +232,14 @@ final class ClusterCommand implements Callable<Integer>, Need.Declared {
         long[] tookNs = new long[PLACED];
         for (int n = 0; n < PLACED; n++) {
             int mib = 128 << random.nextInt(5);
-            Demand demand = new Demand(
+            PlacementRequest demand = new PlacementRequest(
                     "vm-" + n,
                     host -> mib,
                     "",
                     "kvm",
                     n / GROUP % 4 == 0 ? "group-" + n / GROUP : "",
                     Set.of(),
-                    Rules.NONE,
+                    RunPolicy.NONE,
                     Map.of(),
                     Set.of(),
                     any -> Optional.empty(),
@@ -267,9 +267,9 @@ final class ClusterCommand implements Callable<Integer>, Need.Declared {
                     + GuestRunner.kvm().why();
         }
         try (Teardown teardown = new Teardown()) {
-            Path folder = Files.createTempDirectory("stardust-cluster-");
-            teardown.add(() -> LocalCluster.deleteTree(folder));
-            LocalCluster nodes = teardown.add(new LocalCluster(folder, List.of("--memory-mib", "8192")));
+            Path directory = Files.createTempDirectory("stardust-cluster-");
+            teardown.add(() -> LocalCluster.deleteTree(directory));
+            LocalCluster nodes = teardown.add(new LocalCluster(directory, List.of("--memory-mib", "8192")));
             int ports = LocalCluster.freePortBase(Fence.LEAST_VOTERS);
             IntStream.rangeClosed(1, Fence.LEAST_VOTERS).forEach(n -> nodes.add(n, ports));
             nodes.form(START_MS);

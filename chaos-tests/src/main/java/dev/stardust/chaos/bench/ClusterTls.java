@@ -1,10 +1,10 @@
 package dev.stardust.chaos.bench;
 
 import dev.stardust.chaos.External;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.ops.launch.Installation;
-import dev.stardust.ops.launch.TokenFile;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
+import dev.stardust.ops.setup.launch.Installation;
+import dev.stardust.ops.setup.launch.TokenFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -6,8 +6,8 @@ import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.chaos.report.Summary;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -73,13 +73,13 @@ final class CopyCommand implements Callable<Integer>, Need.Declared {
                 "./stardust bench copy --mib " + mib + " --rounds " + rounds,
                 System.out);
         report.add(MachineDescription.text());
-        Path folder = Files.createTempDirectory("stardust-copy-");
-        try (LocalCluster nodes = new LocalCluster(folder)) {
+        Path directory = Files.createTempDirectory("stardust-copy-");
+        try (LocalCluster nodes = new LocalCluster(directory)) {
             Member node = nodes.add(1, LocalCluster.freePortBase(2));
             nodes.form(START_MS);
-            measure(new Shell(folder, nodes, node), folder, report);
+            measure(new Shell(directory, nodes, node), directory, report);
         } finally {
-            LocalCluster.deleteTree(folder);
+            LocalCluster.deleteTree(directory);
         }
         report.write(Report.home());
         return 0;
@@ -89,11 +89,11 @@ final class CopyCommand implements Callable<Integer>, Need.Declared {
      * Runs shell commands in which {@code stardust}, {@code ssh} and {@code scp} are set up to reach the benchmark's
      * node and guest.
      */
-    private record Shell(Path folder, LocalCluster nodes, Member node) {
+    private record Shell(Path directory, LocalCluster nodes, Member node) {
         String run(int limitS, String line) {
             String ssh = "-i key -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null -o LogLevel=ERROR -o Port="
                     + port();
-            String script = "cd " + folder + "; export STARDUST_NODE=" + node.address() + ":" + node.portBase()
+            String script = "cd " + directory + "; export STARDUST_NODE=" + node.address() + ":" + node.portBase()
                     + " STARDUST_TOKEN_FILE=" + nodes.tokenFile() + "; stardust() { "
                     + Report.home().toAbsolutePath()
                     + "/stardust \"$@\"; }; ssh() { command ssh " + ssh
@@ -107,10 +107,10 @@ final class CopyCommand implements Callable<Integer>, Need.Declared {
         }
     }
 
-    private void measure(Shell shell, Path folder, Report report) throws IOException {
+    private void measure(Shell shell, Path directory, Report report) throws IOException {
         byte[] content = new byte[mib * MIB];
         new Random(1).nextBytes(content);
-        Files.write(folder.resolve("file"), content);
+        Files.write(directory.resolve("file"), content);
         shell.run(BUILD_S, "stardust image build debian --packages openssh-server --name ssh");
         shell.run(
                 START_MS / 1000,

@@ -8,7 +8,7 @@ import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.chaos.report.Summary;
 import dev.stardust.hypervisor.libc.JvmOptions;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -59,18 +59,18 @@ final class ExitsCommand implements Callable<Integer> {
                 "./stardust bench exits --runs " + runs,
                 System.out);
         report.add(MachineDescription.text());
-        Path folder = Files.createTempDirectory("stardust-exits-");
+        Path directory = Files.createTempDirectory("stardust-exits-");
         try {
-            measure(folder, report);
+            measure(directory, report);
         } finally {
-            LocalCluster.deleteTree(folder);
+            LocalCluster.deleteTree(directory);
         }
         report.write(Report.home());
         return 0;
     }
 
-    private void measure(Path folder, Report report) {
-        List<String> c = List.of(compile(folder));
+    private void measure(Path directory, Report report) {
+        List<String> c = List.of(compile(directory));
         List<String> java = javaCommand();
         List<Double> cUs = new ArrayList<>();
         List<Double> javaUs = new ArrayList<>();
@@ -99,8 +99,8 @@ final class ExitsCommand implements Callable<Integer> {
         report.add(String.format(Locale.ROOT, "Java / C: %.2f (ratio of the medians).", js.median() / cs.median()));
     }
 
-    private static String compile(Path folder) {
-        String program = folder.resolve("exits").toString();
+    private static String compile(Path directory) {
+        String program = directory.resolve("exits").toString();
         Path source = Report.home().resolve("benchmarks/exits/exits.c");
         External.run(60, List.of("gcc", "-O2", "-Wall", "-Wextra", "-o", program, source.toString()));
         return program;

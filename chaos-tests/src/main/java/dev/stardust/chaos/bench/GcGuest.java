@@ -2,7 +2,7 @@ package dev.stardust.chaos.bench;
 
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.lab.SharedLibraries;
-import dev.stardust.ops.launch.Installation;
+import dev.stardust.ops.setup.launch.Installation;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;

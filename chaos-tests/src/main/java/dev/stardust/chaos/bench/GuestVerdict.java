@@ -1,7 +1,7 @@
 package dev.stardust.chaos.bench;
 
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.GuestLog.Heartbeat;
+import dev.stardust.ops.cli.demo.GuestLog;
+import dev.stardust.ops.cli.demo.GuestLog.Heartbeat;
 import java.util.List;
 
 /**

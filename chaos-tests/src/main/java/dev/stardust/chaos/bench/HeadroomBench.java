@@ -2,7 +2,7 @@ package dev.stardust.chaos.bench;
 
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
-import dev.stardust.ops.demo.ProcessTable;
+import dev.stardust.ops.cli.demo.ProcessTable;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -68,7 +68,8 @@ final class HeadroomBench {
                     .split(" ", -1));
             cli.run("exec", VM, "true");
         });
-        int qemu = ProcessTable.inFolder("qemu-system", cli.node().vmFolder(VM)).get(0);
+        int qemu = ProcessTable.inDirectory("qemu-system", cli.node().vmDirectory(VM))
+                .get(0);
         values.add(kind + ": QEMU's CPU time, ms", (double) ProcessTable.cpuMs(qemu));
         LockSupport.parkNanos(SETTLE_NS);
         values.add(

@@ -11,7 +11,7 @@ import dev.stardust.chaos.lab.LabLinux;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.ops.apiclient.ApiClient;
-import dev.stardust.ops.cli.Jobs;
+import dev.stardust.ops.cli.context.Jobs;
 import dev.stardust.ops.resource.Resizes;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -86,7 +86,7 @@ final class HotplugBench {
     HotplugBench(InProcessCli cli) {
         this.cli = cli;
         api = cli.cluster().client(cli.node());
-        directory = cli.cluster().folder();
+        directory = cli.cluster().directory();
     }
 
     void measure(int rounds, Teardown teardown, Report report) throws IOException {

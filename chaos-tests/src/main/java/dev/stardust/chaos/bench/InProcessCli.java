@@ -1,9 +1,9 @@
 package dev.stardust.chaos.bench;
 
 import dev.stardust.chaos.ToolException;
-import dev.stardust.ops.cli.CliContext;
 import dev.stardust.ops.cli.Main;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.context.CliContext;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.ByteArrayOutputStream;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;

@@ -3,7 +3,7 @@ package dev.stardust.chaos.bench;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.report.GuestRunner;
 import dev.stardust.chaos.report.ReportTable;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;

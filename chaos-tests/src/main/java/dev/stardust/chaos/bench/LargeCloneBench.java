@@ -3,9 +3,9 @@ package dev.stardust.chaos.bench;
 import dev.stardust.chaos.report.GuestRunner;
 import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.chaos.soak.Version;
-import dev.stardust.chunk.arrival.ArrivingFile;
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.chunk.volume.lazy.LazyFile;
+import dev.stardust.ops.cli.demo.GuestLog;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -35,8 +35,8 @@ record LargeCloneBench(LocalCluster cluster, Consumer<String> type) {
                 });
                 LocalCluster.await("the clone's memory is fully loaded", LIMIT_MS, () -> Stream.of(
                                 bases.toFile().list())
-                        .filter(ArrivingFile::is)
-                        .allMatch(name -> Files.exists(bases.resolve(name.replace(ArrivingFile.END, "")))));
+                        .filter(LazyFile::is)
+                        .allMatch(name -> Files.exists(bases.resolve(name.replace(LazyFile.END, "")))));
             });
             type.accept("rm --force next");
             for (String file : bases.toFile().list()) {

@@ -10,7 +10,7 @@ import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.chaos.report.Summary;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -58,10 +58,10 @@ final class LogRateCommand implements Callable<Integer>, Need.Declared {
                 new Report("bench-logs", "Logging: Stardust compared with podman", "./stardust bench logs", System.out);
         report.add(MachineDescription.text());
         try (Teardown teardown = new Teardown()) {
-            Path folder = Files.createTempDirectory("stardust-logs-");
-            teardown.add(() -> LocalCluster.deleteTree(folder));
-            Shell stardust = PodmanCommand.stardust(folder, teardown);
-            Shell podman = Shell.of(folder.resolve("podman"), Podman.command(folder, teardown), Map.of());
+            Path directory = Files.createTempDirectory("stardust-logs-");
+            teardown.add(() -> LocalCluster.deleteTree(directory));
+            Shell stardust = PodmanCommand.stardust(directory, teardown);
+            Shell podman = Shell.of(directory.resolve("podman"), Podman.command(directory, teardown), Map.of());
             type(stardust, "$it load -i box.tar");
             type(podman, "$it load -i box.tar && $it tag $($it images -q) box");
             List<Writer> writers = new ArrayList<>();

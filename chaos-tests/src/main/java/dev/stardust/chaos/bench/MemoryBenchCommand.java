@@ -7,8 +7,8 @@ import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.cluster.text.Sizes;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import dev.stardust.ops.resource.Memories;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -207,7 +207,7 @@ final class MemoryBenchCommand implements Callable<Integer>, Need.Declared {
     private void deploy(String file) throws IOException {
         stardust(
                 "deploy",
-                Files.writeString(cluster.folder().resolve("deployment.yaml"), file)
+                Files.writeString(cluster.directory().resolve("deployment.yaml"), file)
                         .toString());
     }
 

@@ -5,7 +5,7 @@ import dev.stardust.chaos.External;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.lab.SharedLibraries;
 import dev.stardust.ops.apiclient.ApiClient;
-import dev.stardust.ops.launch.Installation;
+import dev.stardust.ops.setup.launch.Installation;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,8 +1,8 @@
 package dev.stardust.chaos.bench;
 
 import dev.stardust.chaos.net.Network;
-import dev.stardust.ops.demo.GuestLog.Heartbeat;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.GuestLog.Heartbeat;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.util.ArrayList;

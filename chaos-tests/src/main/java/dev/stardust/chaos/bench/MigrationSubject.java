@@ -1,7 +1,7 @@
 package dev.stardust.chaos.bench;
 
 import dev.stardust.chaos.net.Network.Namespace;
-import dev.stardust.ops.demo.GuestLog;
+import dev.stardust.ops.cli.demo.GuestLog;
 import java.io.IOException;
 
 /**

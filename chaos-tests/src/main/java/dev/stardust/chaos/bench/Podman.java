@@ -24,19 +24,19 @@ public final class Podman {
     private Podman() {}
 
     /** Returns the start of a command line. The teardown removes all containers. */
-    public static List<String> command(Path folder, Teardown teardown) throws IOException {
+    public static List<String> command(Path directory, Teardown teardown) throws IOException {
         Path settings = Files.writeString(
-                folder.resolve("containers.conf"), SETTINGS.formatted(External.present("runc") ? "runc" : "crun"));
+                directory.resolve("containers.conf"), SETTINGS.formatted(External.present("runc") ? "runc" : "crun"));
         // An empty file keeps podman from contacting an image registry for a missing image.
-        Path registries = Files.createFile(folder.resolve("registries.conf"));
+        Path registries = Files.createFile(directory.resolve("registries.conf"));
         List<String> command = List.of(
                 "env",
                 "CONTAINERS_CONF=" + settings,
                 "CONTAINERS_REGISTRIES_CONF=" + registries,
                 "podman",
                 "--storage-driver=overlay",
-                "--root=" + folder.resolve("containers"),
-                "--runroot=" + folder.resolve("running"));
+                "--root=" + directory.resolve("containers"),
+                "--runroot=" + directory.resolve("running"));
         teardown.add(() -> {
             List<String> remove = new ArrayList<>(command);
             remove.addAll(List.of("rm", "--all", "--force", "--time=0"));

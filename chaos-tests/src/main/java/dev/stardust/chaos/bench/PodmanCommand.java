@@ -10,8 +10,8 @@ import dev.stardust.chaos.everyday.Shell;
 import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -54,11 +54,11 @@ final class PodmanCommand implements Callable<Integer>, Need.Declared {
         report.add(MachineDescription.text());
         List<String> wrong;
         try (Teardown teardown = new Teardown()) {
-            Path folder = Files.createTempDirectory("stardust-podman-");
-            teardown.add(() -> LocalCluster.deleteTree(folder));
+            Path directory = Files.createTempDirectory("stardust-podman-");
+            teardown.add(() -> LocalCluster.deleteTree(directory));
             wrong = compare(
-                    stardust(folder, teardown),
-                    Shell.of(folder.resolve("podman"), Podman.command(folder, teardown), Map.of()),
+                    stardust(directory, teardown),
+                    Shell.of(directory.resolve("podman"), Podman.command(directory, teardown), Map.of()),
                     report);
         }
         report.add(
@@ -70,8 +70,8 @@ final class PodmanCommand implements Callable<Integer>, Need.Declared {
     }
 
     /** Starts a node that has the image busybox. */
-    static Shell stardust(Path folder, Teardown teardown) throws IOException {
-        LocalCluster nodes = teardown.add(new LocalCluster(Files.createDirectory(folder.resolve("nodes"))));
+    static Shell stardust(Path directory, Teardown teardown) throws IOException {
+        LocalCluster nodes = teardown.add(new LocalCluster(Files.createDirectory(directory.resolve("nodes"))));
         Member node = nodes.add(1, LocalCluster.freePortBase(1));
         nodes.form(START_MS);
         String command = Report.home().toAbsolutePath().resolve("stardust").toString();
@@ -85,7 +85,7 @@ final class PodmanCommand implements Callable<Integer>, Need.Declared {
         environment.forEach((name, value) -> build.add(name + "=" + value));
         build.addAll(List.of(command, "image", "build", "busybox"));
         External.run(BUILD_S, build);
-        return Shell.of(folder.resolve("stardust"), List.of(command), environment);
+        return Shell.of(directory.resolve("stardust"), List.of(command), environment);
     }
 
     /** Runs each command with both tools and returns the unexpected results. */

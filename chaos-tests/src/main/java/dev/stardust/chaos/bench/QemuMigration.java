@@ -2,8 +2,8 @@ package dev.stardust.chaos.bench;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.net.Network.Namespace;
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.GuestLog;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -24,7 +24,7 @@ final class QemuMigration implements MigrationSubject {
     private static final int POLL_MS = 5;
 
     private final String name;
-    private final Path folder;
+    private final Path directory;
     private final Path image;
     private final Namespace[] hosts;
     private final PeerMachine machine;
@@ -38,7 +38,7 @@ final class QemuMigration implements MigrationSubject {
     private QemuPeer running;
 
     /**
-     * @param folder an empty directory for this configuration
+     * @param directory an empty directory for this configuration
      * @param image the disk image that is copied for each new guest
      * @param hosts two namespaces
      * @param downtimeMs QEMU's downtime-limit
@@ -46,7 +46,7 @@ final class QemuMigration implements MigrationSubject {
      */
     QemuMigration(
             String name,
-            Path folder,
+            Path directory,
             Path image,
             List<Namespace> hosts,
             PeerMachine machine,
@@ -54,13 +54,13 @@ final class QemuMigration implements MigrationSubject {
             boolean multifdZstd)
             throws IOException {
         this.name = name;
-        this.folder = Files.createDirectories(folder);
+        this.directory = Files.createDirectories(directory);
         this.image = image;
         this.hosts = hosts.toArray(Namespace[]::new);
         this.machine = machine;
         this.downtimeMs = downtimeMs;
         this.multifdZstd = multifdZstd;
-        GuestSpec.writeKernel(folder.resolve("guest.elf"));
+        GuestSpec.writeKernel(directory.resolve("guest.elf"));
     }
 
     @Override
@@ -72,9 +72,9 @@ final class QemuMigration implements MigrationSubject {
     public void start() throws IOException {
         commandLine = GuestSpec.commandLine(++starts, busy);
         for (int attempt = 1; ; attempt++) {
-            Files.deleteIfExists(folder.resolve("serial.log"));
-            Files.deleteIfExists(folder.resolve("disk.img"));
-            Files.copy(image, folder.resolve("disk.img"));
+            Files.deleteIfExists(directory.resolve("serial.log"));
+            Files.deleteIfExists(directory.resolve("disk.img"));
+            Files.copy(image, directory.resolve("disk.img"));
             running = launch(host(), false);
             try {
                 LocalCluster.await("QEMU's guest is ready", READY_TIMEOUT_MS, () -> serial().ready());
@@ -90,11 +90,11 @@ final class QemuMigration implements MigrationSubject {
     }
 
     private QemuPeer launch(Namespace host, boolean incoming) throws IOException {
-        return QemuPeer.start(folder, "qemu-" + ++processes, host, machine, commandLine, incoming);
+        return QemuPeer.start(directory, "qemu-" + ++processes, host, machine, commandLine, incoming);
     }
 
     private GuestLog serial() {
-        return GuestLog.read(folder.resolve("serial.log"));
+        return GuestLog.read(directory.resolve("serial.log"));
     }
 
     @Override

@@ -1,7 +1,7 @@
 package dev.stardust.chaos.bench;
 
-import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
+import dev.stardust.vm.platform.DataLayout;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

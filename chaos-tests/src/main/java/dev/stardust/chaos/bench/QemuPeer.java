@@ -3,7 +3,7 @@ package dev.stardust.chaos.bench;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.net.Network.Namespace;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -29,34 +29,34 @@ public final class QemuPeer implements AutoCloseable {
     /**
      * Starts QEMU in a network namespace.
      *
-     * @param folder contains {@code guest.elf} and {@code disk.img}, and receives {@code serial.log}
+     * @param directory contains {@code guest.elf} and {@code disk.img}, and receives {@code serial.log}
      * @param name the base name of QEMU's socket and log file
      * @param commandLine the guest's command line
      * @param incoming whether to wait for a migration instead of booting
      */
     static QemuPeer start(
-            Path folder, String name, Namespace host, PeerMachine machine, String commandLine, boolean incoming)
+            Path directory, String name, Namespace host, PeerMachine machine, String commandLine, boolean incoming)
             throws IOException {
         List<String> command = new ArrayList<>(List.of(Microvm.PROGRAM));
         command.addAll(machine.words());
         command.addAll(List.of("-m", Integer.toString(GuestSpec.MEMORY_MIB), "-nodefaults", "-display", "none"));
         command.addAll(
-                List.of("-no-reboot", "-kernel", folder.resolve("guest.elf").toString()));
-        command.addAll(List.of("-chardev", "file,id=serial,append=on,path=" + folder.resolve("serial.log")));
+                List.of("-no-reboot", "-kernel", directory.resolve("guest.elf").toString()));
+        command.addAll(List.of("-chardev", "file,id=serial,append=on,path=" + directory.resolve("serial.log")));
         command.addAll(List.of("-serial", "chardev:serial"));
-        command.addAll(List.of("-drive", "file=" + folder.resolve("disk.img") + ",format=raw,if=none,id=disk"));
+        command.addAll(List.of("-drive", "file=" + directory.resolve("disk.img") + ",format=raw,if=none,id=disk"));
         command.addAll(List.of("-device", machine.disk() + ",drive=disk"));
         command.addAll(List.of("-append", commandLine + machine.guestWords()));
         if (incoming) {
             command.addAll(List.of("-incoming", "defer"));
         }
-        return start(folder, name, host.wrap(command));
+        return start(directory, name, host.wrap(command));
     }
 
     /** Starts QEMU with the given arguments and connects to its monitor. */
-    public static QemuPeer start(Path folder, String name, List<String> words) throws IOException {
-        Path socket = folder.resolve(name + ".sock");
-        Path log = folder.resolve(name + ".out");
+    public static QemuPeer start(Path directory, String name, List<String> words) throws IOException {
+        Path socket = directory.resolve(name + ".sock");
+        Path log = directory.resolve(name + ".out");
         List<String> command = new ArrayList<>(words);
         command.addAll(List.of("-qmp", "unix:" + socket + ",server=on,wait=off"));
         Process process = new ProcessBuilder(command)

@@ -1,7 +1,7 @@
 package dev.stardust.chaos.bench;
 
 import dev.stardust.chaos.soak.Version;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.nio.file.Path;
 import java.util.List;
 

@@ -4,7 +4,7 @@ import dev.stardust.chaos.bench.vmm.BenchPrograms;
 import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.chaos.soak.Version;
 import dev.stardust.chunk.manifest.PageRuns;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Locale;

@@ -2,9 +2,9 @@ package dev.stardust.chaos.bench;
 
 import dev.stardust.chaos.External;
 import dev.stardust.chunk.manifest.Sha256;
-import dev.stardust.ops.build.BuildCache;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.launch.Installation;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.setup.launch.Installation;
+import dev.stardust.ops.tools.build.BuildCache;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -20,7 +20,7 @@ public final class ShopImages {
     /** Returns their directory, which is cached. */
     public static Path build() throws IOException {
         Path script = PROJECT.resolve("build-images.sh");
-        Path images = BuildCache.folder()
+        Path images = BuildCache.directory()
                 .resolve("shop-" + Sha256.of(Files.readString(script)).substring(0, 8));
         External.run(1200, List.of(script.toString(), images.toString()));
         return images;
@@ -31,9 +31,9 @@ public final class ShopImages {
         void start(String... command) throws IOException;
     }
 
-    /** Waits until the registry has the images. Its log goes to {@code folder}. */
-    public static void serve(Path images, Path folder, Server host) throws IOException {
-        Path log = Files.createFile(folder.resolve("registry.log"));
+    /** Waits until the registry has the images. Its log goes to {@code directory}. */
+    public static void serve(Path images, Path directory, Server host) throws IOException {
+        Path log = Files.createFile(directory.resolve("registry.log"));
         host.start(
                 "sh",
                 "-c",

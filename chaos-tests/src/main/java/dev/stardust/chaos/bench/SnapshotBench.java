@@ -7,9 +7,9 @@ import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.report.GuestRunner;
 import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.ops.apiclient.ApiClient;
-import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.context.Jobs;
+import dev.stardust.ops.cli.demo.GuestLog;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -39,7 +39,7 @@ final class SnapshotBench {
     private final LocalCluster cluster;
     private final Consumer<String> type;
     private final Teardown teardown;
-    private final Path folder;
+    private final Path directory;
     private final Map<String, Timings> took = new LinkedHashMap<>();
 
     /** @param type runs a CLI command against the cluster's node */
@@ -47,13 +47,13 @@ final class SnapshotBench {
         this.cluster = cluster;
         this.type = type;
         this.teardown = teardown;
-        folder = cluster.folder();
+        directory = cluster.directory();
     }
 
     String measure(int rounds) throws IOException {
-        GuestSpec.writeKernel(folder.resolve("guest.elf"));
-        GuestSpec.writeDisk(folder.resolve("disk.img"));
-        type.accept("image import --name disk " + folder.resolve("disk.img"));
+        GuestSpec.writeKernel(directory.resolve("guest.elf"));
+        GuestSpec.writeDisk(directory.resolve("disk.img"));
+        type.accept("image import --name disk " + directory.resolve("disk.img"));
         if (GuestRunner.kvm().usable()) {
             stardust("kvm", rounds);
         }
@@ -61,7 +61,7 @@ final class SnapshotBench {
         qemu(rounds);
         boolean libvirt = External.present("virsh");
         if (libvirt) {
-            try (Virsh virsh = teardown.add(new Virsh(folder))) {
+            try (Virsh virsh = teardown.add(new Virsh(directory))) {
                 virsh.measure(rounds, of("`virsh save`"));
             }
         }
@@ -142,8 +142,8 @@ final class SnapshotBench {
     }
 
     private void qemu(int rounds) throws IOException {
-        Path disk = folder.resolve("disk.qcow2");
-        Path log = folder.resolve("qemu.log");
+        Path disk = directory.resolve("disk.qcow2");
+        Path log = directory.resolve("qemu.log");
         External.run(
                 LIMIT_S,
                 List.of(
@@ -151,14 +151,15 @@ final class SnapshotBench {
                         "convert",
                         "-O",
                         "qcow2",
-                        folder.resolve("disk.img").toString(),
+                        directory.resolve("disk.img").toString(),
                         disk.toString()));
         List<String> command =
                 new ArrayList<>(List.of(Microvm.PROGRAM, "-M", "q35", "-accel", "tcg", "-cpu", "Nehalem-v1"));
         command.addAll(List.of("-m", GuestSpec.MEMORY_MIB + "M", "-nodefaults", "-display", "none"));
-        command.addAll(List.of("-kernel", folder.resolve("guest.elf").toString(), "-append", GuestSpec.commandLine(1)));
+        command.addAll(
+                List.of("-kernel", directory.resolve("guest.elf").toString(), "-append", GuestSpec.commandLine(1)));
         command.addAll(List.of("-serial", "file:" + log, "-drive", "if=virtio,file=" + disk));
-        try (QemuPeer qemu = teardown.add(QemuPeer.start(folder, "peer", command))) {
+        try (QemuPeer qemu = teardown.add(QemuPeer.start(directory, "peer", command))) {
             ask(qemu, "migrate-set-parameters", Map.of("max-bandwidth", 10L << 30));
             Timings savevm = of(SAVEVM);
             Timings file = of("QEMU, migration to a file");
@@ -176,7 +177,7 @@ final class SnapshotBench {
 
     /** Migrates to a file and returns the downtime that QEMU reports, in milliseconds. */
     private double migrate(QemuPeer qemu) {
-        Path file = folder.resolve("migrated");
+        Path file = directory.resolve("migrated");
         ask(qemu, "migrate", Map.of("uri", "exec:cat >'" + file + "'"));
         long endNs = System.nanoTime() + TimeUnit.SECONDS.toNanos(LIMIT_S);
         while (true) {

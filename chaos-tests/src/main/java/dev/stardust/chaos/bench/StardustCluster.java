@@ -3,8 +3,8 @@ package dev.stardust.chaos.bench;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.net.Network.Namespace;
 import dev.stardust.ops.apiclient.ApiClient;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
@@ -32,12 +32,12 @@ final class StardustCluster implements AutoCloseable {
     /**
      * Configures the nodes without starting them.
      *
-     * @param folder an empty directory
+     * @param directory an empty directory
      * @param hosts three namespaces
      * @param version converts a node's command line for the version to run
      */
-    StardustCluster(Path folder, List<Namespace> hosts, UnaryOperator<List<String>> version) throws IOException {
-        this.cluster = new LocalCluster(folder);
+    StardustCluster(Path directory, List<Namespace> hosts, UnaryOperator<List<String>> version) throws IOException {
+        this.cluster = new LocalCluster(directory);
         this.hosts = List.copyOf(hosts);
         for (int n = 0; n < NODES; n++) {
             Namespace host = hosts.get(n);

@@ -4,8 +4,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.MigrationCache;
 import dev.stardust.chaos.net.Network.Namespace;
 import dev.stardust.chaos.report.GuestRunner;
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.GuestLog;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -39,14 +39,14 @@ final class StardustMigration implements MigrationSubject {
     private String vm;
     private SerialHistory history = new SerialHistory();
 
-    /** @param folder holds a hard link to the serial log of the host that the guest has left */
-    StardustMigration(StardustCluster cluster, String name, TargetCache known, boolean busy, Path folder)
+    /** @param directory holds a hard link to the serial log of the host that the guest has left */
+    StardustMigration(StardustCluster cluster, String name, TargetCache known, boolean busy, Path directory)
             throws IOException {
         this.cluster = cluster;
         this.name = name;
         this.known = known;
         this.busy = busy;
-        this.kept = Files.createDirectories(folder).resolve("left.log");
+        this.kept = Files.createDirectories(directory).resolve("left.log");
     }
 
     @Override

@@ -8,9 +8,9 @@ import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.chaos.soak.Version;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.ops.demo.ProcessTable;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.ProcessTable;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -61,10 +61,10 @@ final class StartsCommand implements Callable<Integer>, Need.Declared {
         Report report = new Report("bench-starts", "Starts", "./stardust bench starts --rounds " + rounds, System.out)
                 .add(MachineDescription.text());
         try (Teardown teardown = new Teardown()) {
-            Path folder = Files.createTempDirectory("stardust-starts-");
-            teardown.add(() -> LocalCluster.deleteTree(folder));
-            Side older = new Side(Version.released(Version.STOPPED), folder.resolve("a"), teardown);
-            Side today = new Side(Version.today(), folder.resolve("b"), teardown);
+            Path directory = Files.createTempDirectory("stardust-starts-");
+            teardown.add(() -> LocalCluster.deleteTree(directory));
+            Side older = new Side(Version.released(Version.STOPPED), directory.resolve("a"), teardown);
+            Side today = new Side(Version.today(), directory.resolve("b"), teardown);
             for (int round = 0; round <= rounds; round++) {
                 for (Side side : round % 2 == 0 ? List.of(older, today) : List.of(today, older)) {
                     side.equalVms();
@@ -89,13 +89,13 @@ final class StartsCommand implements Callable<Integer>, Need.Declared {
         private final Timings cold = new Timings();
         private final Timings cached = new Timings();
 
-        Side(Version version, Path folder, Teardown teardown) throws IOException {
+        Side(Version version, Path directory, Teardown teardown) throws IOException {
             this.version = version;
-            cluster = teardown.add(new LocalCluster(Files.createDirectory(folder)));
+            cluster = teardown.add(new LocalCluster(Files.createDirectory(directory)));
             node = cluster.add("node-1", "127.0.0.1", LocalCluster.freePortBase(1), version::node);
             cluster.form(START_MS);
             ClusterTls.enable(cluster, node);
-            cli = ResidentCli.command(version, cluster, folder);
+            cli = ResidentCli.command(version, cluster, directory);
             type("image build debian");
         }
 
@@ -119,7 +119,7 @@ final class StartsCommand implements Callable<Integer>, Need.Declared {
             rest();
             double pssMib = 0;
             for (String vm : replicas) {
-                for (int pid : ProcessTable.inFolder("qemu-system", node.vmFolder(vm))) {
+                for (int pid : ProcessTable.inDirectory("qemu-system", node.vmDirectory(vm))) {
                     pssMib += pssMib(pid);
                 }
             }
@@ -177,7 +177,7 @@ final class StartsCommand implements Callable<Integer>, Need.Declared {
         }
 
         private String deploy(String image, String fields) throws IOException {
-            Path file = cluster.folder().resolve("app.yaml");
+            Path file = cluster.directory().resolve("app.yaml");
             Files.writeString(
                     file,
                     "{name: app, vms: [{name: vm, image: " + image

@@ -8,8 +8,8 @@ import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.chaos.soak.Version;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.ProcessTable;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.ProcessTable;
 import dev.stardust.vm.spec.FastBoot;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -88,9 +88,9 @@ final class StateCommand implements Callable<Integer>, Need.Declared {
                         "bench-state", "Saved state", "./stardust bench state --rounds " + rounds, System.out)
                 .add(MachineDescription.text());
         try (Teardown teardown = new Teardown()) {
-            Path folder = Files.createTempDirectory("stardust-state-");
-            teardown.add(() -> LocalCluster.deleteTree(folder));
-            LocalCluster cluster = teardown.add(new LocalCluster(folder));
+            Path directory = Files.createTempDirectory("stardust-state-");
+            teardown.add(() -> LocalCluster.deleteTree(directory));
+            LocalCluster cluster = teardown.add(new LocalCluster(directory));
             // QEMU and libvirt are measured with software emulation too.
             LocalCluster.Member node =
                     cluster.add("node-1", "127.0.0.1", LocalCluster.freePortBase(1), command -> Stream.concat(
@@ -108,13 +108,13 @@ final class StateCommand implements Callable<Integer>, Need.Declared {
                 type.accept("image build busybox");
             }
             if (parts.contains(Part.SCATTERED)) {
-                report.add(new ScatteredBench(cluster, type, folder).measure(rounds));
+                report.add(new ScatteredBench(cluster, type, directory).measure(rounds));
             }
             if (parts.contains(Part.STARTS)) {
-                report.add(starts(type, cluster, node, folder.resolve("first.smolmachine")));
+                report.add(starts(type, cluster, node, directory.resolve("first.smolmachine")));
             }
             if (parts.contains(Part.BOOTS)) {
-                report.add(boots(type, folder.resolve("boot.yaml")));
+                report.add(boots(type, directory.resolve("boot.yaml")));
             }
             if (parts.contains(Part.LARGE)) {
                 report.add(new LargeCloneBench(cluster, type).measure(rounds));
@@ -169,7 +169,7 @@ final class StateCommand implements Callable<Integer>, Need.Declared {
                 if (goal.equals(passing)) {
                     took.time(AT_ONCE, () -> goal.commands().forEach(type));
                 } else if (goal.equals(branch)) {
-                    ProcessTable.inFolder("qemu-system", node.vmFolder("next"))
+                    ProcessTable.inDirectory("qemu-system", node.vmDirectory("next"))
                             .forEach(pid -> took.add(OF_QEMU, (double) ProcessTable.cpuMs(pid)));
                 }
                 type.accept("rm --force next");

@@ -7,7 +7,7 @@ import dev.stardust.chaos.net.Network;
 import dev.stardust.chaos.net.Network.Namespace;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.soak.Version;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -66,20 +66,20 @@ public final class TestGuestPart {
 
     private Map<MigrationSubject, Integer> contenders(boolean withStardust, boolean withQemu, Teardown teardown)
             throws IOException {
-        Path folder = Files.createTempDirectory("sdb-");
-        teardown.add(() -> LocalCluster.deleteTree(folder));
-        Path image = folder.resolve("image.raw");
+        Path directory = Files.createTempDirectory("sdb-");
+        teardown.add(() -> LocalCluster.deleteTree(directory));
+        Path image = directory.resolve("image.raw");
         GuestSpec.writeDisk(image);
         Network network = teardown.add(Network.create("sdb", "10.213.0."));
         Map<MigrationSubject, Integer> all = new LinkedHashMap<>();
         if (withStardust) {
-            addOurs(all, network, folder, image, teardown);
+            addOurs(all, network, directory, image, teardown);
         }
         if (olderCheckout != null) {
-            addOlder(all, network, folder, image, teardown);
+            addOlder(all, network, directory, image, teardown);
         }
         if (withQemu) {
-            addQemu(all, network, folder, image);
+            addQemu(all, network, directory, image);
         }
         all.keySet().removeIf(contender -> !rows.matcher(contender.name()).find());
         // Registered last, so that guests are removed before their nodes and networks.
@@ -88,66 +88,68 @@ public final class TestGuestPart {
     }
 
     private void addOurs(
-            Map<MigrationSubject, Integer> all, Network network, Path folder, Path image, Teardown teardown)
+            Map<MigrationSubject, Integer> all, Network network, Path directory, Path image, Teardown teardown)
             throws IOException {
         List<Namespace> hosts = List.of(network.add("node-1"), network.add("node-2"), network.add("node-3"));
-        StardustCluster cluster = teardown.add(
-                new StardustCluster(Files.createDirectory(folder.resolve("cluster")), hosts, UnaryOperator.identity()));
+        StardustCluster cluster = teardown.add(new StardustCluster(
+                Files.createDirectory(directory.resolve("cluster")), hosts, UnaryOperator.identity()));
         System.out.println("Starting three nodes, each in its own network namespace");
         cluster.form(image);
         System.out.println("Saving the bases that clones start from");
         cluster.saveBase(true);
         cluster.saveBase(false);
         all.put(
-                new StardustMigration(cluster, "Stardust, plain", TargetCache.NOTHING, true, folder.resolve("plain")),
+                new StardustMigration(
+                        cluster, "Stardust, plain", TargetCache.NOTHING, true, directory.resolve("plain")),
                 rounds);
         all.put(
-                new StardustMigration(cluster, "Stardust, clone", TargetCache.BASE, true, folder.resolve("clone")),
+                new StardustMigration(cluster, "Stardust, clone", TargetCache.BASE, true, directory.resolve("clone")),
                 rounds);
         all.put(
                 new StardustMigration(
-                        cluster, "Stardust, way back", TargetCache.OLDER_COPY, true, folder.resolve("back")),
+                        cluster, "Stardust, way back", TargetCache.OLDER_COPY, true, directory.resolve("back")),
                 rounds);
         all.put(
-                new StardustMigration(cluster, "Stardust, idle", TargetCache.NOTHING, false, folder.resolve("idle")),
-                rounds);
-        all.put(
-                new StardustMigration(
-                        cluster, "Stardust, idle, clone", TargetCache.BASE, false, folder.resolve("idle-clone")),
+                new StardustMigration(cluster, "Stardust, idle", TargetCache.NOTHING, false, directory.resolve("idle")),
                 rounds);
         all.put(
                 new StardustMigration(
-                        cluster, "Stardust, idle, back", TargetCache.OLDER_COPY, false, folder.resolve("idle-back")),
+                        cluster, "Stardust, idle, clone", TargetCache.BASE, false, directory.resolve("idle-clone")),
+                rounds);
+        all.put(
+                new StardustMigration(
+                        cluster, "Stardust, idle, back", TargetCache.OLDER_COPY, false, directory.resolve("idle-back")),
                 rounds);
     }
 
     private void addOlder(
-            Map<MigrationSubject, Integer> all, Network network, Path folder, Path image, Teardown teardown)
+            Map<MigrationSubject, Integer> all, Network network, Path directory, Path image, Teardown teardown)
             throws IOException {
         List<Namespace> hosts = List.of(network.add("old-1"), network.add("old-2"), network.add("old-3"));
         StardustCluster cluster = teardown.add(new StardustCluster(
-                Files.createDirectory(folder.resolve("old-cluster")), hosts, Version.in(olderCheckout)::node));
+                Files.createDirectory(directory.resolve("old-cluster")), hosts, Version.in(olderCheckout)::node));
         System.out.println("Starting three nodes of the older version");
         cluster.form(image);
         all.put(
                 new StardustMigration(
-                        cluster, "older Stardust, plain", TargetCache.NOTHING, true, folder.resolve("old")),
+                        cluster, "older Stardust, plain", TargetCache.NOTHING, true, directory.resolve("old")),
                 rounds);
     }
 
-    private void addQemu(Map<MigrationSubject, Integer> all, Network network, Path folder, Path image)
+    private void addQemu(Map<MigrationSubject, Integer> all, Network network, Path directory, Path image)
             throws IOException {
         List<Namespace> hosts = List.of(network.add("qemu-1"), network.add("qemu-2"));
         PeerMachine machine = PeerMachine.here();
         int fewer = Math.max(1, rounds / VARIANT_SHARE);
-        all.put(new QemuMigration("QEMU", folder.resolve("q1"), image, hosts, machine, downtimeMs, false), rounds);
+        all.put(new QemuMigration("QEMU", directory.resolve("q1"), image, hosts, machine, downtimeMs, false), rounds);
         all.put(
-                new QemuMigration("QEMU, idle", folder.resolve("q4"), image, hosts, machine, downtimeMs, false).idle(),
+                new QemuMigration("QEMU, idle", directory.resolve("q4"), image, hosts, machine, downtimeMs, false)
+                        .idle(),
                 rounds);
         all.put(
                 new QemuMigration(
                         "QEMU, 300 ms allowed",
-                        folder.resolve("q2"),
+                        directory.resolve("q2"),
                         image,
                         hosts,
                         machine,
@@ -155,7 +157,8 @@ public final class TestGuestPart {
                         false),
                 fewer);
         all.put(
-                new QemuMigration("QEMU, multifd zstd", folder.resolve("q3"), image, hosts, machine, downtimeMs, true),
+                new QemuMigration(
+                        "QEMU, multifd zstd", directory.resolve("q3"), image, hosts, machine, downtimeMs, true),
                 fewer);
     }
 }

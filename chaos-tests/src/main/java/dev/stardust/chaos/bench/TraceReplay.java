@@ -1,25 +1,25 @@
 package dev.stardust.chaos.bench;
 
 import dev.stardust.chaos.ToolException;
+import dev.stardust.cluster.kv.KvState;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.cluster.kv.Txn;
 import dev.stardust.cluster.membership.HostAddress;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.cluster.registry.Txn;
 import dev.stardust.scheduler.load.CpuReport;
-import dev.stardust.scheduler.placement.Demand;
 import dev.stardust.scheduler.placement.HostCpus;
 import dev.stardust.scheduler.placement.HostView;
+import dev.stardust.scheduler.placement.PlacementRequest;
 import dev.stardust.scheduler.placement.RebalancePlan;
-import dev.stardust.vm.catalog.ArrivalEntry;
-import dev.stardust.vm.catalog.CpuUseEntry;
-import dev.stardust.vm.catalog.HostEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
+import dev.stardust.vm.state.ArrivalEntry;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.CpuUseEntry;
+import dev.stardust.vm.state.HostEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.Placement;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.VmEntry;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
@@ -53,7 +53,7 @@ final class TraceReplay {
     private final List<CpuReport> reports = new ArrayList<>();
     private final int[] hostOf;
     private final Map<String, Integer> movedAt = new HashMap<>();
-    private RegistryState state = RegistryState.EMPTY;
+    private KvState state = KvState.EMPTY;
 
     /** @param percents for each VM, its samples in percent of one CPU. VM {@code i} starts on host {@code i % hosts}. */
     TraceReplay(List<int[]> percents, int hosts, int hostCpus) {
@@ -125,9 +125,9 @@ final class TraceReplay {
         int overloaded = 0;
         int moves = 0;
         for (int sample = 0; sample < percents.get(0).length; sample++) {
-            Picture picture = Picture.of(state);
+            ClusterState clusterState = ClusterState.of(state);
             for (int host = 0; host < reports.size(); host++) {
-                overloaded += report(picture, host, sample) ? 1 : 0;
+                overloaded += report(clusterState, host, sample) ? 1 : 0;
             }
             moves += rebalances ? rebalance(sample) : 0;
         }
@@ -135,7 +135,7 @@ final class TraceReplay {
     }
 
     /** Returns whether the host is overloaded. Its VMs then share the CPUs in proportion, and wait for the rest. */
-    private boolean report(Picture picture, int host, int sample) {
+    private boolean report(ClusterState clusterState, int host, int sample) {
         int[] vms = IntStream.range(0, hostOf.length)
                 .filter(vm -> hostOf[vm] == host)
                 .toArray();
@@ -147,7 +147,7 @@ final class TraceReplay {
             uses.put(Integer.toString(vm), new CpuUseEntry.Use(used, wanted(vm, sample) - used));
         }
         reports.get(host)
-                .add(picture, new CpuReport.Sample(SAMPLE.toMillis(), Math.max(0, capacity - total), uses))
+                .add(clusterState, new CpuReport.Sample(SAMPLE.toMillis(), Math.max(0, capacity - total), uses))
                 .ifPresent(entry -> write(Kind.CPU_USE.put(Integer.toString(host), entry)));
         return total > capacity;
     }
@@ -157,19 +157,19 @@ final class TraceReplay {
     }
 
     private int rebalance(int sample) {
-        Picture picture = Picture.of(state);
+        ClusterState clusterState = ClusterState.of(state);
         movedAt.values()
                 .removeIf(at -> SAMPLE.multipliedBy(sample - at).compareTo(RebalancePlan.LOAD_MOVE_INTERVAL) >= 0);
-        List<RebalancePlan.Candidate> candidates = picture.vms().entrySet().stream()
+        List<RebalancePlan.Candidate> candidates = clusterState.vms().entrySet().stream()
                 .map(vm -> new RebalancePlan.Candidate(
-                        Demand.leaving(picture, vm.getValue(), ""),
-                        picture.placed(vm.getKey()).host(),
+                        PlacementRequest.leaving(clusterState, vm.getValue(), ""),
+                        clusterState.placed(vm.getKey()).host(),
                         (long) VM_MIB << 20,
                         movedAt.containsKey(vm.getKey()),
                         any -> (long) VM_MIB << 20,
                         1))
                 .toList();
-        List<RebalancePlan.Step> steps = RebalancePlan.of(HostView.of(picture), candidates, candidates.size());
+        List<RebalancePlan.Step> steps = RebalancePlan.of(HostView.of(clusterState), candidates, candidates.size());
         for (RebalancePlan.Step step : steps) {
             write(Kind.ARRIVALS.put(step.vm(), new ArrivalEntry(1, step.why(), null, null, step.from(), null)));
             place(Integer.parseInt(step.vm()), Integer.parseInt(step.to()));

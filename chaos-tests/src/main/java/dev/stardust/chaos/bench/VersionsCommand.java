@@ -8,9 +8,9 @@ import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.chaos.soak.Version;
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.GuestLog;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -68,12 +68,12 @@ final class VersionsCommand implements Callable<Integer>, Need.Declared {
     /** Adds the comparison to a report. Builds the oldest supported version if {@code from} is null. */
     static void compare(Path from, int rounds, Report report) throws IOException {
         try (Teardown teardown = new Teardown()) {
-            Path folder = Files.createTempDirectory("stardust-versions-");
-            teardown.add(() -> LocalCluster.deleteTree(folder));
+            Path directory = Files.createTempDirectory("stardust-versions-");
+            teardown.add(() -> LocalCluster.deleteTree(directory));
             Version other = from == null ? Version.released(Version.LATEST) : Version.in(from);
-            Side older = new Side(other, teardown.add(new LocalCluster(Files.createDirectory(folder.resolve("a")))));
+            Side older = new Side(other, teardown.add(new LocalCluster(Files.createDirectory(directory.resolve("a")))));
             Side today = new Side(
-                    Version.today(), teardown.add(new LocalCluster(Files.createDirectory(folder.resolve("b")))));
+                    Version.today(), teardown.add(new LocalCluster(Files.createDirectory(directory.resolve("b")))));
             for (int round = 0; round <= rounds; round++) {
                 (round % 2 == 0 ? List.of(older, today) : List.of(today, older)).forEach(Side::round);
             }

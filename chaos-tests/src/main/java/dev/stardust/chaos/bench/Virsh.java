@@ -2,8 +2,8 @@ package dev.stardust.chaos.bench;
 
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.ToolException;
-import dev.stardust.chunk.file.ProcessUser;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.chunk.store.file.ProcessUser;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -39,23 +39,23 @@ final class Virsh implements AutoCloseable {
             </domain>
             """;
 
-    private final Path folder;
+    private final Path directory;
     private final Path output;
     private final Process process;
     private int asked;
 
-    /** @param folder for {@link #measure}, it contains {@code guest.elf} and {@code disk.img} */
-    Virsh(Path folder) throws IOException {
-        this.folder = folder;
-        output = folder.resolve("virsh.out");
-        Files.writeString(Files.createDirectories(folder.resolve("v/etc")).resolve("qemu.conf"), SETTINGS);
+    /** @param directory for {@link #measure}, it contains {@code guest.elf} and {@code disk.img} */
+    Virsh(Path directory) throws IOException {
+        this.directory = directory;
+        output = directory.resolve("virsh.out");
+        Files.writeString(Files.createDirectories(directory.resolve("v/etc")).resolve("qemu.conf"), SETTINGS);
         // As root, libvirt would need its own user account and the host's directories.
         List<String> command = new ArrayList<>(
                 ProcessUser.isRoot()
                         ? List.of("unshare", "--user", "--map-user=65534", "--map-group=65534")
                         : List.of());
-        command.addAll(List.of("env", "LC_ALL=C", "XDG_CACHE_HOME=" + folder, "XDG_CONFIG_HOME=" + folder));
-        command.addAll(List.of("virsh", "--timing", "-c", "qemu:///embed?root=" + folder.resolve("v")));
+        command.addAll(List.of("env", "LC_ALL=C", "XDG_CACHE_HOME=" + directory, "XDG_CONFIG_HOME=" + directory));
+        command.addAll(List.of("virsh", "--timing", "-c", "qemu:///embed?root=" + directory.resolve("v")));
         process = new ProcessBuilder(command)
                 .redirectErrorStream(true)
                 .redirectOutput(output.toFile())
@@ -63,12 +63,12 @@ final class Virsh implements AutoCloseable {
     }
 
     void measure(int rounds, Timings took) throws IOException {
-        String domain = DOMAIN.formatted(folder, GuestSpec.MEMORY_MIB, GuestSpec.commandLine(1));
-        execute("create " + Files.writeString(folder.resolve("peer.xml"), domain));
+        String domain = DOMAIN.formatted(directory, GuestSpec.MEMORY_MIB, GuestSpec.commandLine(1));
+        execute("create " + Files.writeString(directory.resolve("peer.xml"), domain));
         for (int round = 0; round <= rounds; round++) {
-            SnapshotBench.awaitWork(folder.resolve("virsh.log"));
-            double saveMs = execute("save peer " + folder.resolve("saved"));
-            double backMs = execute("restore " + folder.resolve("saved"));
+            SnapshotBench.awaitWork(directory.resolve("virsh.log"));
+            double saveMs = execute("save peer " + directory.resolve("saved"));
+            double backMs = execute("restore " + directory.resolve("saved"));
             took.add(SnapshotBench.SAVE, saveMs);
             took.add(SnapshotBench.BACK, backMs);
             took.add(
@@ -105,7 +105,7 @@ final class Virsh implements AutoCloseable {
     @Override
     public void close() throws IOException {
         External.kill(process);
-        Path pid = folder.resolve("v/run/qemu/peer.pid");
+        Path pid = directory.resolve("v/run/qemu/peer.pid");
         if (Files.exists(pid)) {
             ProcessHandle.of(Long.parseLong(Files.readString(pid).strip())).ifPresent(ProcessHandle::destroyForcibly);
             Files.delete(pid);

@@ -23,11 +23,11 @@ public final class Shell {
             {"Cmd": ["echo", "the image's own"], "Env": ["PATH=/bin", "GREETING=hello"], "WorkingDir": "/srv"}
             """;
 
-    private final Path folder;
+    private final Path directory;
     private final Map<String, String> environment;
 
-    private Shell(Path folder, Map<String, String> environment) {
-        this.folder = folder;
+    private Shell(Path directory, Map<String, String> environment) {
+        this.directory = directory;
         this.environment = environment;
     }
 
@@ -37,13 +37,13 @@ public final class Shell {
      * @param command the command that {@code $it} runs
      * @param environment additional environment variables
      */
-    public static Shell of(Path folder, List<String> command, Map<String, String> environment) throws IOException {
-        Files.createDirectories(folder);
-        ContainerArchive.write(folder.resolve("box.tar"), IMAGE);
+    public static Shell of(Path directory, List<String> command, Map<String, String> environment) throws IOException {
+        Files.createDirectories(directory);
+        ContainerArchive.write(directory.resolve("box.tar"), IMAGE);
         String words = command.stream()
                 .map(word -> "'" + word.replace("'", "'\\''") + "'")
                 .collect(Collectors.joining(" "));
-        Path it = Files.writeString(folder.resolve("it"), "#!/bin/sh\nexec " + words + " \"$@\"\n");
+        Path it = Files.writeString(directory.resolve("it"), "#!/bin/sh\nexec " + words + " \"$@\"\n");
         if (!it.toFile().setExecutable(true)) {
             throw new IOException("cannot make " + it + " executable");
         }
@@ -52,14 +52,14 @@ public final class Shell {
         try (ServerSocket free = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             all.put("port", Integer.toString(free.getLocalPort()));
         }
-        return new Shell(folder, all);
+        return new Shell(directory, all);
     }
 
     /** Runs a command line and waits for it to exit. */
     public CommandResult type(String line) throws IOException, InterruptedException {
-        Path out = folder.resolve("line.out");
-        Path err = folder.resolve("line.err");
-        ProcessBuilder builder = new ProcessBuilder("sh", "-c", line).directory(folder.toFile());
+        Path out = directory.resolve("line.out");
+        Path err = directory.resolve("line.err");
+        ProcessBuilder builder = new ProcessBuilder("sh", "-c", line).directory(directory.toFile());
         builder.environment().putAll(environment);
         long beganNs = System.nanoTime();
         Process process = builder.redirectInput(Path.of("/dev/null").toFile())

@@ -4,8 +4,8 @@ import static dev.stardust.chaos.ToolException.require;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.net.Network;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.List;
@@ -108,7 +108,7 @@ record ChaosCluster(
                                             .equals(Optional.of(
                                                     told.path("host").asText()))
                                     && nodes.members().stream()
-                                                    .filter(host -> Files.exists(host.vmFolder(vm)))
+                                                    .filter(host -> Files.exists(host.vmDirectory(vm)))
                                                     .count()
                                             == 1;
                         });

@@ -10,9 +10,9 @@ import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.ops.apiclient.ApiClient;
-import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.context.Jobs;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -81,12 +81,12 @@ public final class ChaosCommand implements Callable<Integer>, Need.Declared {
                         ? ""
                         : named.stream().map(Fault::toString).collect(Collectors.joining(",", " --faults ", "")));
         Report report = new Report("chaos", "Chaos", command, System.out).add(MachineDescription.text());
-        Path folder = Files.createTempDirectory("stardust-chaos-");
-        System.out.println("The nodes' logs are in " + folder + ". They are deleted if the run succeeds.");
+        Path directory = Files.createTempDirectory("stardust-chaos-");
+        System.out.println("The nodes' logs are in " + directory + ". They are deleted if the run succeeds.");
         try (Teardown teardown = new Teardown()) {
-            report.add(run(stage(teardown, folder, faults, random), faults));
+            report.add(run(stage(teardown, directory, faults, random), faults));
         }
-        LocalCluster.deleteTree(folder);
+        LocalCluster.deleteTree(directory);
         report.write(Report.home());
         return 0;
     }
@@ -108,17 +108,17 @@ public final class ChaosCommand implements Callable<Integer>, Need.Declared {
     }
 
     /** Nodes get a shim or a small disk only if a fault needs it. */
-    private static ChaosCluster stage(Teardown teardown, Path folder, List<Fault> faults, Random random)
+    private static ChaosCluster stage(Teardown teardown, Path directory, List<Fault> faults, Random random)
             throws IOException {
         Network network = teardown.add(Network.create("sdchaos", "10.213.7."));
         SmallDisks disks = teardown.add(new SmallDisks());
-        LocalCluster nodes = teardown.add(new LocalCluster(folder));
-        Path library = faults.stream().anyMatch(Fault::needsShim) ? Shim.build(folder) : null;
+        LocalCluster nodes = teardown.add(new LocalCluster(directory));
+        Path library = faults.stream().anyMatch(Fault::needsShim) ? Shim.build(directory) : null;
         Map<Member, Network.Namespace> places = new HashMap<>();
         Map<Member, Shim> shims = new HashMap<>();
         for (int n = 1; n <= HOSTS; n++) {
             Network.Namespace place = network.add("n" + n);
-            Shim shim = library == null ? null : new Shim(library, folder.resolve("dials-" + n));
+            Shim shim = library == null ? null : new Shim(library, directory.resolve("dials-" + n));
             Member host = nodes.add(
                     "node-" + n,
                     place.address(),

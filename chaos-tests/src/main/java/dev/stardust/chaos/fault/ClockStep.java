@@ -3,8 +3,8 @@ package dev.stardust.chaos.fault;
 import static dev.stardust.chaos.ToolException.require;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
-import dev.stardust.cluster.event.Happening;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.cluster.event.ClusterEvent;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.time.Duration;
@@ -46,7 +46,7 @@ final class ClockStep {
     private static void requireStepped(Member host, Duration step) throws IOException {
         List<String> events = Files.readAllLines(host.data().resolve("events.log"));
         long atMs = new ObjectMapper()
-                .readValue(events.get(events.size() - 1), Happening.class)
+                .readValue(events.get(events.size() - 1), ClusterEvent.class)
                 .atMs();
         require(
                 Math.abs(atMs - System.currentTimeMillis() - step.toMillis()) < ChaosCluster.LIMIT_MS,

@@ -3,8 +3,8 @@ package dev.stardust.chaos.fault;
 import static dev.stardust.chaos.ToolException.require;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.time.Duration;
 

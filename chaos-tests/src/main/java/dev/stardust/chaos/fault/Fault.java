@@ -1,6 +1,6 @@
 package dev.stardust.chaos.fault;
 
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Locale;

@@ -2,7 +2,7 @@ package dev.stardust.chaos.fault;
 
 import static dev.stardust.chaos.ToolException.require;
 
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.File;
 import java.io.IOException;
 import java.io.RandomAccessFile;

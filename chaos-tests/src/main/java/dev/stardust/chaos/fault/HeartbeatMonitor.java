@@ -1,6 +1,6 @@
 package dev.stardust.chaos.fault;
 
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;

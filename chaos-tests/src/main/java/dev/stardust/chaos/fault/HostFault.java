@@ -2,9 +2,9 @@ package dev.stardust.chaos.fault;
 
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.net.Network;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.ops.demo.ProcessTable;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.ProcessTable;
 import java.io.IOException;
 import java.util.List;
 import java.util.stream.Collectors;

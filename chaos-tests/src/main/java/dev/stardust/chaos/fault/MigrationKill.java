@@ -4,9 +4,9 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.check.GuestWatch;
 import dev.stardust.chaos.check.RunningVcpu;
 import dev.stardust.ops.apiclient.ApiClient;
-import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.context.Jobs;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.ArrayList;
@@ -209,7 +209,7 @@ public final class MigrationKill {
             wrong.add("the VM is " + state + ": " + vm.path("reason").asText());
         }
         for (Member member : cluster.members()) {
-            if (!member.name().equals(owner) && Files.exists(member.vmFolder(plan.vm()))) {
+            if (!member.name().equals(owner) && Files.exists(member.vmDirectory(plan.vm()))) {
                 wrong.add(member.name() + " still has the VM's directory");
             }
         }

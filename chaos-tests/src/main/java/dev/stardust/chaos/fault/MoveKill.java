@@ -5,9 +5,9 @@ import dev.stardust.chaos.bench.InProcessCli;
 import dev.stardust.chaos.check.GuestWatch;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.ops.apiclient.ApiClient;
-import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.context.Jobs;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -84,7 +84,7 @@ public final class MoveKill {
 
     private static boolean hasData(MovingSet set, Member host) {
         return Files.exists(directory(set, host))
-                || set.vms().stream().map(host::vmFolder).anyMatch(Files::exists);
+                || set.vms().stream().map(host::vmDirectory).anyMatch(Files::exists);
     }
 
     private static void awaitData(MovingSet set, List<Member> targets) {

@@ -1,8 +1,8 @@
 package dev.stardust.chaos.fault;
 
 import dev.stardust.chaos.bench.InProcessCli;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;

@@ -4,8 +4,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.check.GuestWatch;
 import dev.stardust.chaos.check.RunningVcpu;
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.ArrayList;
@@ -93,7 +93,7 @@ public final class PostCopyKill {
                             throw new IllegalStateException(vm.toString());
                         }
                     }
-                    return Files.notExists(source.vmFolder(plan.vm()));
+                    return Files.notExists(source.vmDirectory(plan.vm()));
                 });
         long settledMs = TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNs);
         long beat = watch.lastHeartbeat();

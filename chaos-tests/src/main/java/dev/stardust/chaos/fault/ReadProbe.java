@@ -4,10 +4,10 @@ import static dev.stardust.chaos.ToolException.require;
 
 import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.ops.apiclient.ApiClient;
-import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.context.Jobs;
+import dev.stardust.ops.cli.demo.GuestLog;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -45,7 +45,7 @@ final class ReadProbe {
             ByteBuffer.wrap(bytes).putLong(at, stamp);
         }
         sha256 = Sha256.of(bytes);
-        Path file = Files.write(nodes.folder().resolve("probe.raw"), bytes);
+        Path file = Files.write(nodes.directory().resolve("probe.raw"), bytes);
         job("/images", Map.of("name", NAME, "path", file.toString()));
     }
 
@@ -87,7 +87,7 @@ final class ReadProbe {
         LocalCluster.await(
                 "the probe VM is removed from " + host.name(),
                 ChaosCluster.LIMIT_MS,
-                () -> !Files.exists(host.vmFolder(NAME)));
+                () -> !Files.exists(host.vmDirectory(NAME)));
         return read.isPresent();
     }
 

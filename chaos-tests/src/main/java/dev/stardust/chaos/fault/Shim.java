@@ -42,9 +42,9 @@ final class Shim {
     }
 
     /** Compiles the library into a directory. */
-    static Path build(Path folder) throws IOException {
-        Path source = folder.resolve("shim.c");
-        Path library = folder.resolve("shim.so");
+    static Path build(Path directory) throws IOException {
+        Path source = directory.resolve("shim.c");
+        Path library = directory.resolve("shim.so");
         try (InputStream text = Shim.class.getResourceAsStream("shim.c")) {
             Files.copy(text, source);
         }

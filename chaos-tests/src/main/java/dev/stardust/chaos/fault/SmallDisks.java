@@ -2,7 +2,7 @@ package dev.stardust.chaos.fault;
 
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.ToolException;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;

@@ -3,10 +3,10 @@ package dev.stardust.chaos.fault;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.cluster.background.ShutdownHook;
 import dev.stardust.ops.apiclient.ApiClient;
-import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.context.Jobs;
+import dev.stardust.ops.cli.demo.GuestLog;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -32,10 +32,10 @@ public final class TestCluster implements AutoCloseable {
     /**
      * Starts a cluster of {@code size} nodes and imports a random disk image generated from {@code seed}.
      *
-     * @param folder an existing directory, whose path must be short enough for Unix sockets
+     * @param directory an existing directory, whose path must be short enough for Unix sockets
      */
-    public static TestCluster start(Path folder, int size, long seed) throws IOException {
-        LocalCluster nodes = new LocalCluster(folder);
+    public static TestCluster start(Path directory, int size, long seed) throws IOException {
+        LocalCluster nodes = new LocalCluster(directory);
         ShutdownHook.add("end-cluster", nodes::close);
         return start(nodes, size, seed);
     }
@@ -49,7 +49,7 @@ public final class TestCluster implements AutoCloseable {
                 nodes.add(n, portBase);
             }
             nodes.form(START_TIMEOUT_MS);
-            Path image = nodes.folder().resolve("small.raw");
+            Path image = nodes.directory().resolve("small.raw");
             byte[] bytes = new byte[IMAGE_MIB << 20];
             new Random(seed).nextBytes(bytes);
             Files.write(image, bytes);

@@ -2,8 +2,8 @@ package dev.stardust.chaos.fault;
 
 import static dev.stardust.chaos.ToolException.require;
 
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.GuestLog;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;

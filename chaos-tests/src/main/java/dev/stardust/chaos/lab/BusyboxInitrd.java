@@ -1,6 +1,6 @@
 package dev.stardust.chaos.lab;
 
-import dev.stardust.vm.initramfs.CpioWriter;
+import dev.stardust.vm.boot.initramfs.CpioWriter;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -32,7 +32,7 @@ public final class BusyboxInitrd {
         List<String> modules = linux.modules().loadOrder(DRIVERS);
         try (CpioWriter cpio = new CpioWriter(Files.newOutputStream(file))) {
             for (String name : List.of("bin", "dev", "proc", "sys", "tmp", "mnt")) {
-                cpio.folder(name);
+                cpio.directory(name);
             }
             cpio.program("bin/busybox", Files.readAllBytes(linux.busybox()));
             cpio.program(

@@ -35,22 +35,22 @@ final class CdImages {
     }
 
     /** Builds the CD of each case that has one, and copies the BIOS if any case needs it. */
-    void make(List<LinuxCase> cases, Path folder) throws IOException {
+    void make(List<LinuxCase> cases, Path directory) throws IOException {
         for (LinuxCase each : cases) {
             if (each.needsBios()) {
-                Files.copy(SEABIOS, folder.resolve(GuestFiles.BIOS), StandardCopyOption.REPLACE_EXISTING);
+                Files.copy(SEABIOS, directory.resolve(GuestFiles.BIOS), StandardCopyOption.REPLACE_EXISTING);
             }
             if (each.cd().isPresent()) {
                 make(
                         each.cd().get(),
                         LabContext.commandLine(each.name()),
-                        folder.resolve(GuestFiles.cdName(each.name())));
+                        directory.resolve(GuestFiles.cdName(each.name())));
             }
         }
     }
 
     private void make(CdLoader loader, String commandLine, Path iso) throws IOException {
-        try (TempFolder content = TempFolder.create(iso.getParent(), "cd-")) {
+        try (TempDirectory content = TempDirectory.create(iso.getParent(), "cd-")) {
             Path tree = content.path();
             Files.createDirectory(tree.resolve("live"));
             Files.copy(kernel, tree.resolve("live/vmlinuz"));
@@ -66,9 +66,9 @@ final class CdImages {
     }
 
     private static String isolinux(Path tree, String commandLine) throws IOException {
-        Path folder = Files.createDirectory(tree.resolve("isolinux"));
-        Files.copy(ISOLINUX, folder.resolve("isolinux.bin"));
-        Files.copy(ISOLINUX_MODULE, folder.resolve("ldlinux.c32"));
+        Path directory = Files.createDirectory(tree.resolve("isolinux"));
+        Files.copy(ISOLINUX, directory.resolve("isolinux.bin"));
+        Files.copy(ISOLINUX_MODULE, directory.resolve("ldlinux.c32"));
         List<String> lines = new ArrayList<>(List.of("PROMPT 1", "TIMEOUT 50", "DEFAULT one"));
         for (String entry : ENTRIES) {
             lines.add("LABEL " + entry);
@@ -76,12 +76,12 @@ final class CdImages {
             lines.add("  INITRD /live/initrd.img");
             lines.add("  APPEND " + commandLine + " entry=" + entry);
         }
-        Files.write(folder.resolve("isolinux.cfg"), lines);
+        Files.write(directory.resolve("isolinux.cfg"), lines);
         return "isolinux/isolinux.bin";
     }
 
     private static String grub(Path tree, String commandLine) throws IOException {
-        Path folder = Files.createDirectories(tree.resolve("boot/grub"));
+        Path directory = Files.createDirectories(tree.resolve("boot/grub"));
         List<String> lines = new ArrayList<>(List.of("set timeout=5", "set default=0"));
         for (String entry : ENTRIES) {
             lines.add("menuentry '" + entry + "' --hotkey=" + entry.charAt(0) + " {");
@@ -89,7 +89,7 @@ final class CdImages {
             lines.add("  initrd /live/initrd.img");
             lines.add("}");
         }
-        Files.write(folder.resolve("grub.cfg"), lines);
+        Files.write(directory.resolve("grub.cfg"), lines);
         String image = "boot/grub/eltorito.img";
         List<String> command = new ArrayList<>(List.of("grub-mkimage", "-O", "i386-pc-eltorito", "-d", GRUB));
         command.addAll(List.of("-p", "/boot/grub", "-o", tree.resolve(image).toString()));

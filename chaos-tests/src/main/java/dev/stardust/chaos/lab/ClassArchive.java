@@ -2,7 +2,7 @@ package dev.stardust.chaos.lab;
 
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.ToolException;
-import dev.stardust.ops.launch.Installation;
+import dev.stardust.ops.setup.launch.Installation;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -28,9 +28,9 @@ final class ClassArchive {
      * Builds the archive from the class lists that the build recorded.
      *
      * @param runtime the Java runtime that the lab machine uses
-     * @param folder the directory that the class path is relative to, here and in the lab machine
+     * @param directory the directory that the class path is relative to, here and in the lab machine
      */
-    static void make(Path runtime, Path folder, List<String> classPath, Path archive) throws IOException {
+    static void make(Path runtime, Path directory, List<String> classPath, Path archive) throws IOException {
         Set<String> classes = new LinkedHashSet<>();
         for (Path list : Installation.classLists()) {
             classes.addAll(Files.readAllLines(list));
@@ -46,7 +46,7 @@ final class ClassArchive {
                     DUMP_TIMEOUT_S,
                     List.of(
                             "env",
-                            "--chdir=" + folder,
+                            "--chdir=" + directory,
                             runtime.resolve("bin/java").toString(),
                             "-Xshare:dump",
                             "-XX:SharedClassListFile=" + list,

@@ -42,7 +42,7 @@ final class ConsoleProcess {
      * @param limit the timeout after which the process is killed
      * @return a description of how the process stopped
      */
-    static String run(List<String> command, LabConsole console, Path log, Duration limit, ProcessWatchdog care)
+    static String run(List<String> command, LabConsole console, Path log, Duration limit, ProcessWatchdog policies)
             throws IOException {
         List<String> guarded = new ArrayList<>(List.of("setpriv", "--pdeathsig", "KILL", "--"));
         guarded.addAll(command);
@@ -56,11 +56,11 @@ final class ConsoleProcess {
                 reader.join(END_LIMIT.toMillis());
             });
             reader.start();
-            return await(process, console, limit, care);
+            return await(process, console, limit, policies);
         }
     }
 
-    private static String await(Process process, LabConsole console, Duration limit, ProcessWatchdog care) {
+    private static String await(Process process, LabConsole console, Duration limit, ProcessWatchdog policies) {
         long start = System.nanoTime();
         long limitNs = limit.toNanos();
         try {
@@ -72,14 +72,14 @@ final class ConsoleProcess {
                 if (took > limitNs) {
                     return "the process was killed after " + TimeUnit.NANOSECONDS.toSeconds(took) + " s";
                 }
-                if (care.shouldKill(Duration.ofNanos(took))) {
-                    write(process, care.diagnosticInput());
-                    if (!care.diagnosticInput().isEmpty()) {
+                if (policies.shouldKill(Duration.ofNanos(took))) {
+                    write(process, policies.diagnosticInput());
+                    if (!policies.diagnosticInput().isEmpty()) {
                         process.waitFor(ANSWER_LIMIT.toMillis(), TimeUnit.MILLISECONDS);
                     }
                     return "the process hung and was killed after " + TimeUnit.NANOSECONDS.toSeconds(took) + " s";
                 }
-                write(process, care.wake(Duration.ofNanos(took)));
+                write(process, policies.wake(Duration.ofNanos(took)));
             }
             return "the process exited with code " + process.exitValue();
         } catch (InterruptedException e) {

@@ -18,9 +18,9 @@ final class Ext4Image {
     private Ext4Image() {}
 
     /** Builds an image with the contents of a directory. */
-    static void make(Path folder, Path image) throws IOException {
+    static void make(Path directory, Path image) throws IOException {
         long bytes;
-        try (Stream<Path> files = Files.walk(folder)) {
+        try (Stream<Path> files = Files.walk(directory)) {
             bytes = files.mapToLong(f -> f.toFile().length()).sum();
         }
         String size = bytes / MIB * 5 / 4 + SPARE_MIB + "M";
@@ -35,7 +35,7 @@ final class Ext4Image {
                         "-E",
                         "root_owner=0:0",
                         "-d",
-                        folder.toString(),
+                        directory.toString(),
                         image.toString(),
                         size));
     }

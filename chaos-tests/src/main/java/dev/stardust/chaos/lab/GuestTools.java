@@ -25,9 +25,9 @@ public final class GuestTools {
      * @param debian maps each program's name to its Debian package
      * @throws ToolException if a program is not installed
      */
-    public static Path folder(Path folder, Map<String, String> debian) throws IOException {
-        Path bin = Files.createDirectories(folder.resolve("bin"));
-        Path lib = Files.createDirectories(folder.resolve("lib"));
+    public static Path directory(Path directory, Map<String, String> debian) throws IOException {
+        Path bin = Files.createDirectories(directory.resolve("bin"));
+        Path lib = Files.createDirectories(directory.resolve("lib"));
         for (Map.Entry<String, String> each : debian.entrySet()) {
             Path program = External.find(each.getKey())
                     .orElseThrow(() -> new ToolException(
@@ -36,28 +36,28 @@ public final class GuestTools {
                                     + each.getValue() + "'"));
             Files.copy(program, bin.resolve(each.getKey()));
             for (Map.Entry<String, Path> library :
-                    SharedLibraries.of(List.of(program), folder).entrySet()) {
+                    SharedLibraries.of(List.of(program), directory).entrySet()) {
                 Path to = lib.resolve(library.getKey());
                 if (!Files.exists(to)) {
                     Files.copy(library.getValue(), to);
                 }
             }
         }
-        return folder;
+        return directory;
     }
 
     /** Returns a modifiable command that starts a copied program through the copied dynamic loader. */
-    public static List<String> command(Path folder, String program) {
+    public static List<String> command(Path directory, String program) {
         return new ArrayList<>(List.of(
-                folder.resolve(LOADER).toString(),
+                directory.resolve(LOADER).toString(),
                 "--library-path",
-                folder.resolve("lib").toString(),
-                folder.resolve("bin").resolve(program).toString()));
+                directory.resolve("lib").toString(),
+                directory.resolve("bin").resolve(program).toString()));
     }
 
     /** Builds a disk image with the contents of a directory. */
-    public static Path image(Path folder, Path image) throws IOException {
-        Ext4Image.make(folder, image);
+    public static Path image(Path directory, Path image) throws IOException {
+        Ext4Image.make(directory, image);
         return image;
     }
 }

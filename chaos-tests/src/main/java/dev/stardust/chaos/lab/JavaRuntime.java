@@ -27,7 +27,7 @@ final class JavaRuntime {
         String name = "jre-" + Runtime.version() + "-" + LabCache.digest(MODULES, List.of(jdk.resolve("release")));
         return cache.get(
                 name,
-                folder -> External.run(
+                directory -> External.run(
                         JLINK_TIMEOUT_S,
                         List.of(
                                 jdk.resolve("bin/jlink").toString(),
@@ -36,7 +36,7 @@ final class JavaRuntime {
                                 "--no-header-files",
                                 "--no-man-pages",
                                 "--output",
-                                folder.toString())));
+                                directory.toString())));
     }
 
     /** The runtime's executables and libraries, whose dependencies must be copied too. */

@@ -16,12 +16,12 @@ public final class LabBench implements AutoCloseable {
 
     /**
      * @param caseName the name of the lab test case
-     * @param folder receives temporary images and the console log, which is kept
+     * @param directory receives temporary images and the console log, which is kept
      * @param more files and directories to add to {@link GuestFiles#discs}
      */
-    public LabBench(String caseName, Path folder, List<Path> more) throws IOException {
+    public LabBench(String caseName, Path directory, List<Path> more) throws IOException {
         linuxCase = LinuxCases.named(caseName);
-        run = new LinuxRun(LinuxMode.AUTO, folder, more);
+        run = new LinuxRun(LinuxMode.AUTO, directory, more);
     }
 
     /** Where guests run, for the report. */

@@ -1,6 +1,6 @@
 package dev.stardust.chaos.lab;
 
-import dev.stardust.ops.build.BuildCache;
+import dev.stardust.ops.tools.build.BuildCache;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.FileSystemException;
@@ -16,7 +16,7 @@ import java.util.List;
  * A disk cache of files that are built for the lab machine. An entry's name contains a version or a digest of its
  * inputs, so entries never change. The directory may be deleted at any time.
  */
-public record LabCache(Path folder) {
+public record LabCache(Path directory) {
     private static final int DIGEST_DIGITS = 16;
 
     /** Creates a cache entry (a file or a directory) at a path that does not exist yet. */
@@ -26,7 +26,7 @@ public record LabCache(Path folder) {
 
     /** The current user's cache. */
     public static LabCache ofUser() {
-        return new LabCache(BuildCache.folder().resolve("lab"));
+        return new LabCache(BuildCache.directory().resolve("lab"));
     }
 
     /**
@@ -34,12 +34,12 @@ public record LabCache(Path folder) {
      * wins.
      */
     public Path get(String name, Maker maker) throws IOException {
-        Path entry = folder.resolve(name);
+        Path entry = directory.resolve(name);
         if (Files.exists(entry)) {
             return entry;
         }
-        Files.createDirectories(folder);
-        try (TempFolder work = TempFolder.create(folder, "make-")) {
+        Files.createDirectories(directory);
+        try (TempDirectory work = TempDirectory.create(directory, "make-")) {
             Path made = work.path().resolve(name);
             maker.make(made);
             Files.move(made, entry, StandardCopyOption.ATOMIC_MOVE);

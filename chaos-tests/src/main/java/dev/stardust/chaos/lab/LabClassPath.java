@@ -75,15 +75,15 @@ final class LabClassPath {
      *
      * @return the jars' names, in class path order
      */
-    static List<String> copy(List<Path> elements, Path folder) throws IOException {
+    static List<String> copy(List<Path> elements, Path directory) throws IOException {
         List<String> names = new ArrayList<>();
         for (Path element : elements) {
             boolean jar = Files.isRegularFile(element);
             String name = jar ? element.getFileName().toString() : artifact(element) + ".jar";
             if (jar) {
-                Files.copy(element, folder.resolve(name));
+                Files.copy(element, directory.resolve(name));
             } else {
-                pack(element, folder.resolve(name));
+                pack(element, directory.resolve(name));
             }
             names.add(name);
         }

@@ -24,7 +24,7 @@ public final class LabContext implements AutoCloseable {
 
     private final LinuxCase linuxCase;
     private final GuestFiles files;
-    private final TempFolder folder;
+    private final TempDirectory directory;
     private final long deadlineNs;
     private final List<LabGuest> guests = new ArrayList<>();
     private final List<LogLines> logs = new ArrayList<>();
@@ -34,7 +34,7 @@ public final class LabContext implements AutoCloseable {
     LabContext(LinuxCase linuxCase, GuestFiles files) throws IOException {
         this.linuxCase = linuxCase;
         this.files = files;
-        folder = TempFolder.create(Path.of(System.getProperty("java.io.tmpdir")), linuxCase.name() + "-");
+        directory = TempDirectory.create(Path.of(System.getProperty("java.io.tmpdir")), linuxCase.name() + "-");
         deadlineNs = System.nanoTime() + linuxCase.limit().toNanos();
     }
 
@@ -43,8 +43,8 @@ public final class LabContext implements AutoCloseable {
     }
 
     /** The case's temporary directory. */
-    public Path folder() {
-        return folder.path();
+    public Path directory() {
+        return directory.path();
     }
 
     /** The kernel command line with which a guest runs this case's commands. */
@@ -63,7 +63,7 @@ public final class LabContext implements AutoCloseable {
 
     /** The path of the serial log for a guest with this name. */
     public Path serialLog(String guest) {
-        return folder().resolve(guest + ".serial");
+        return directory().resolve(guest + ".serial");
     }
 
     /** Creates and starts a VM. Its serial log must be the {@link #serialLog} for its name. */
@@ -143,6 +143,6 @@ public final class LabContext implements AutoCloseable {
             closed = true;
             guests.forEach(LabGuest::close);
         }
-        folder.close();
+        directory.close();
     }
 }

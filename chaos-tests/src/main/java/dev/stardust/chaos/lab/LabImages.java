@@ -37,15 +37,15 @@ record LabImages(Path kernel, Path initramfs, Path base, Path work, Path result)
 
     /** Builds the images in an empty directory, using cached parts where possible. */
     static LabImages make(
-            LabCache cache, LabLinux linux, Path guestInitramfs, Path discs, Path result, LabJars jars, Path folder)
+            LabCache cache, LabLinux linux, Path guestInitramfs, Path discs, Path result, LabJars jars, Path directory)
             throws IOException {
-        Path initramfs = folder.resolve("lab.cpio");
+        Path initramfs = directory.resolve("lab.cpio");
         new LabInitramfs(linux).writeForLab(initramfs);
         return new LabImages(
                 linux.bzImage(),
                 initramfs,
                 base(cache, linux, JavaRuntime.prepare(cache)),
-                work(guestInitramfs, discs, jars, folder),
+                work(guestInitramfs, discs, jars, directory),
                 result);
     }
 
@@ -59,7 +59,7 @@ record LabImages(Path kernel, Path initramfs, Path base, Path work, Path result)
         String digest =
                 LabCache.digest(List.of(linux.version(), runtime.getFileName().toString()), ofHost);
         return cache.get("base-" + digest + ".ext4", image -> {
-            try (TempFolder content = TempFolder.create(image.getParent(), "base-")) {
+            try (TempDirectory content = TempDirectory.create(image.getParent(), "base-")) {
                 Path root = content.path();
                 copyTree(runtime, root.resolve(RUNTIME));
                 copyAll(libraries, Files.createDirectory(root.resolve(LIBRARIES)));
@@ -72,9 +72,9 @@ record LabImages(Path kernel, Path initramfs, Path base, Path work, Path result)
         });
     }
 
-    private static void copyAll(Map<String, Path> files, Path folder) throws IOException {
+    private static void copyAll(Map<String, Path> files, Path directory) throws IOException {
         for (Map.Entry<String, Path> file : files.entrySet()) {
-            Files.copy(file.getValue(), folder.resolve(file.getKey()), StandardCopyOption.COPY_ATTRIBUTES);
+            Files.copy(file.getValue(), directory.resolve(file.getKey()), StandardCopyOption.COPY_ATTRIBUTES);
         }
     }
 
@@ -82,11 +82,11 @@ record LabImages(Path kernel, Path initramfs, Path base, Path work, Path result)
         External.run(COPY_TIMEOUT_S, List.of("cp", "-a", from.toString(), to.toString()));
     }
 
-    private static Path work(Path guestInitramfs, Path discs, LabJars jars, Path folder) throws IOException {
-        Path image = folder.resolve("work.ext4");
-        try (TempFolder content = TempFolder.create(folder, "work-")) {
+    private static Path work(Path guestInitramfs, Path discs, LabJars jars, Path directory) throws IOException {
+        Path image = directory.resolve("work.ext4");
+        try (TempDirectory content = TempDirectory.create(directory, "work-")) {
             Path root = content.path();
-            External.run(COPY_TIMEOUT_S, List.of("cp", "-al", jars.folder() + "/.", root.toString()));
+            External.run(COPY_TIMEOUT_S, List.of("cp", "-al", jars.directory() + "/.", root.toString()));
             String initramfs = guestInitramfs.getFileName().toString();
             Files.copy(guestInitramfs, root.resolve(initramfs), StandardCopyOption.REPLACE_EXISTING);
             GuestFiles guest = new GuestFiles(

@@ -1,7 +1,7 @@
 package dev.stardust.chaos.lab;
 
 import dev.stardust.chaos.External;
-import dev.stardust.vm.initramfs.CpioWriter;
+import dev.stardust.vm.boot.initramfs.CpioWriter;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -86,7 +86,7 @@ final class LabInitramfs {
                         .append('\n');
             }
             out.file("m/needs", text(needs.toString()));
-            out.folder("cases");
+            out.directory("cases");
             for (LinuxCase each : cases) {
                 out.file("cases/" + each.name(), text(each.guestCommands()));
             }
@@ -94,9 +94,9 @@ final class LabInitramfs {
     }
 
     /** Compiles a helper program statically, because the guest has no libraries. */
-    private static byte[] program(Path folder, String name) throws IOException {
-        Path source = folder.resolve(name + ".c");
-        Path program = folder.resolve(name);
+    private static byte[] program(Path directory, String name) throws IOException {
+        Path source = directory.resolve(name + ".c");
+        Path program = directory.resolve(name);
         Files.write(source, resource(name + ".c"));
         External.run(
                 BUILD_TIMEOUT_S,
@@ -115,8 +115,8 @@ final class LabInitramfs {
 
     private CpioWriter begin(Path file, String init) throws IOException {
         CpioWriter out = new CpioWriter(new BufferedOutputStream(Files.newOutputStream(file)));
-        for (String folder : List.of("bin", "sbin", "dev", "proc", "sys", "tmp", "m", "etc")) {
-            out.folder(folder);
+        for (String directory : List.of("bin", "sbin", "dev", "proc", "sys", "tmp", "m", "etc")) {
+            out.directory(directory);
         }
         out.program("bin/busybox", Files.readAllBytes(linux.busybox()));
         out.link("bin/sh", "busybox");

@@ -8,10 +8,10 @@ import java.util.List;
 /**
  * The jars and the class data sharing archive that go on a lab machine's work disk.
  *
- * @param folder the directory that contains them
+ * @param directory the directory that contains them
  * @param classPath the jars, relative to that directory
  */
-record LabJars(Path folder, List<String> classPath) {
+record LabJars(Path directory, List<String> classPath) {
     /** The archive's file name. The file is missing if it could not be built. */
     static final String ARCHIVE = "classes.jsa";
 
@@ -23,12 +23,12 @@ record LabJars(Path folder, List<String> classPath) {
      * @param runtime the Java runtime that the lab machine uses
      * @param elements the class path
      */
-    static LabJars make(Path runtime, List<Path> elements, Path folder) throws IOException {
-        Path jars = Files.createDirectories(folder.resolve(JARS));
+    static LabJars make(Path runtime, List<Path> elements, Path directory) throws IOException {
+        Path jars = Files.createDirectories(directory.resolve(JARS));
         List<String> classPath = LabClassPath.copy(elements, jars).stream()
                 .map(jar -> JARS + "/" + jar)
                 .toList();
-        ClassArchive.make(runtime, folder, classPath, folder.resolve(ARCHIVE));
-        return new LabJars(folder, classPath);
+        ClassArchive.make(runtime, directory, classPath, directory.resolve(ARCHIVE));
+        return new LabJars(directory, classPath);
     }
 }

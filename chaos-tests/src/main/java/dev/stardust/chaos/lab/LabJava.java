@@ -31,17 +31,17 @@ public final class LabJava {
     private LabJava() {}
 
     /** Creates the directory and returns the path of its {@code bin/java}. */
-    public static Path make(Path folder) throws IOException {
+    public static Path make(Path directory) throws IOException {
         LabLinux linux = LabLinux.withAllDrivers(LabCache.ofUser());
         Path home = Path.of(System.getProperty("java.home"));
-        Path program = folder.resolve("bin").resolve("java");
+        Path program = directory.resolve("bin").resolve("java");
         Files.createDirectories(program.getParent());
-        new LabInitramfs(linux).writeForLab(folder.resolve("initramfs"), "java-init.sh", MODULES);
-        Files.deleteIfExists(folder.resolve("kernel"));
-        Files.createSymbolicLink(folder.resolve("kernel"), linux.bzImage());
-        Files.writeString(folder.resolve("java"), home.resolve("bin").resolve("java") + "\n");
+        new LabInitramfs(linux).writeForLab(directory.resolve("initramfs"), "java-init.sh", MODULES);
+        Files.deleteIfExists(directory.resolve("kernel"));
+        Files.createSymbolicLink(directory.resolve("kernel"), linux.bzImage());
+        Files.writeString(directory.resolve("java"), home.resolve("bin").resolve("java") + "\n");
         // Surefire reads the Java version from this file.
-        Files.write(folder.resolve("release"), Files.readAllBytes(home.resolve("release")));
+        Files.write(directory.resolve("release"), Files.readAllBytes(home.resolve("release")));
         try (InputStream script = LabJava.class.getResourceAsStream("java.sh")) {
             Files.write(program, script.readAllBytes());
         }

@@ -1,10 +1,10 @@
 package dev.stardust.chaos.lab;
 
 import dev.stardust.chaos.External;
-import dev.stardust.ops.build.DebianPackages;
-import dev.stardust.vm.image.KernelImage;
-import dev.stardust.vm.initramfs.Initramfs;
-import dev.stardust.vm.initramfs.KernelModules;
+import dev.stardust.ops.tools.build.DebianPackages;
+import dev.stardust.vm.boot.KernelImage;
+import dev.stardust.vm.boot.initramfs.Initramfs;
+import dev.stardust.vm.boot.initramfs.KernelModules;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -44,22 +44,22 @@ public record LabLinux(String version, Path bzImage, Path vmlinux, KernelModules
 
     private static LabLinux prepare(LabCache cache, DebianPackages debian, String kernel) throws IOException {
         String version = debian.newestVersion(kernel);
-        Path root = cache.get(entry(kernel, version), folder -> {
-            debian.unpack(kernel, version, folder);
-            Path modules = modules(folder);
+        Path root = cache.get(entry(kernel, version), directory -> {
+            debian.unpack(kernel, version, directory);
+            Path modules = modules(directory);
             // The package has no modules.dep, which is normally generated on installation.
             External.run(
                     DEPMOD_TIMEOUT_S,
                     List.of(
                             "/sbin/depmod",
                             "-b",
-                            folder.toString(),
+                            directory.toString(),
                             modules.getFileName().toString()));
-            new KernelImage(Files.readAllBytes(bzImage(folder))).unpack(vmlinux(folder));
+            new KernelImage(Files.readAllBytes(bzImage(directory))).unpack(vmlinux(directory));
         });
         String busyboxVersion = debian.newestVersion(BUSYBOX);
-        Path busybox =
-                cache.get(entry(BUSYBOX, busyboxVersion), folder -> debian.unpack(BUSYBOX, busyboxVersion, folder));
+        Path busybox = cache.get(
+                entry(BUSYBOX, busyboxVersion), directory -> debian.unpack(BUSYBOX, busyboxVersion, directory));
         return new LabLinux(
                 version,
                 bzImage(root),
@@ -70,7 +70,7 @@ public record LabLinux(String version, Path bzImage, Path vmlinux, KernelModules
 
     /** Copies the modules that Stardust's initramfs contains, and returns the new {@code lib/modules/VERSION}. */
     public Path copyUsedModules(Path work) throws IOException {
-        Path all = modules.folder();
+        Path all = modules.directory();
         Path initramfs = work.resolve("initramfs");
         Initramfs.own(all, initramfs);
         Set<String> used = IN_INITRAMFS

@@ -2,8 +2,8 @@ package dev.stardust.chaos.lab;
 
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.lab.cases.LinuxCases;
-import dev.stardust.vm.initramfs.Initramfs;
-import dev.stardust.vm.initramfs.KernelModules;
+import dev.stardust.vm.boot.initramfs.Initramfs;
+import dev.stardust.vm.boot.initramfs.KernelModules;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -32,26 +32,26 @@ final class LinuxRun implements AutoCloseable {
     private static final int COPY_TIMEOUT_S = 60;
 
     private final boolean inLab;
-    private final Path folder;
+    private final Path directory;
     private final List<Path> more;
 
     /** Holds the jars that the lab machines share. */
-    private final TempFolder shared;
+    private final TempDirectory shared;
 
     /** The jars built so far, by class path. */
     private final Map<List<Path>, LabJars> jars = new HashMap<>();
 
-    /** @param folder receives temporary images and the console logs, which are kept */
-    LinuxRun(LinuxMode mode, Path folder) throws IOException {
-        this(mode, folder, List.of());
+    /** @param directory receives temporary images and the console logs, which are kept */
+    LinuxRun(LinuxMode mode, Path directory) throws IOException {
+        this(mode, directory, List.of());
     }
 
     /** @param more files and directories to put next to the cases' CDs */
-    LinuxRun(LinuxMode mode, Path folder, List<Path> more) throws IOException {
+    LinuxRun(LinuxMode mode, Path directory, List<Path> more) throws IOException {
         this.more = List.copyOf(more);
         inLab = mode == LinuxMode.LAB || (mode == LinuxMode.AUTO && !HostKvm.runsLinux());
-        this.folder = Files.createDirectories(folder);
-        shared = TempFolder.create(this.folder, "shared-");
+        this.directory = Files.createDirectories(directory);
+        shared = TempDirectory.create(this.directory, "shared-");
     }
 
     /** Where the cases run, for the user. */
@@ -105,11 +105,11 @@ final class LinuxRun implements AutoCloseable {
 
     private String attempt(String name, List<LinuxCase> cases, LabConsole console, LabWatchdog watch)
             throws IOException {
-        Path log = folder.resolve(name + ".log");
-        try (TempFolder work = TempFolder.create(folder, name + "-")) {
+        Path log = directory.resolve(name + ".log");
+        try (TempDirectory work = TempDirectory.create(directory, name + "-")) {
             List<String> command = prepare(cases, work.path(), result(cases, work.path()));
-            ProcessWatchdog care = inLab ? watch : took -> false;
-            return ConsoleProcess.run(command, console, log, limit(cases), care) + "; the console log is " + log;
+            ProcessWatchdog policies = inLab ? watch : took -> false;
+            return ConsoleProcess.run(command, console, log, limit(cases), policies) + "; the console log is " + log;
         }
     }
 
@@ -131,7 +131,7 @@ final class LinuxRun implements AutoCloseable {
         }
         boolean agent = cases.stream().anyMatch(LinuxCase::hasAgent);
         if (agent) {
-            Initramfs.own(linux.modules().folder(), discs.resolve(GuestFiles.AGENT));
+            Initramfs.own(linux.modules().directory(), discs.resolve(GuestFiles.AGENT));
         }
         if (cases.stream().anyMatch(each -> each.hasAgent() && each.hasNodeParts())) {
             copyModules(linux.modules(), discs);
@@ -150,7 +150,7 @@ final class LinuxRun implements AutoCloseable {
     /** Copies the modules for a node to import. Only virtio modules, because importing all would take minutes. */
     private static void copyModules(KernelModules modules, Path discs) throws IOException {
         Path to = Files.createDirectories(
-                discs.resolve("lib/modules").resolve(modules.folder().getFileName()));
+                discs.resolve("lib/modules").resolve(modules.directory().getFileName()));
         List<String> order = modules.loadOrder(
                 List.of("virtio_mmio", "virtio_blk", "virtio_net", "virtio_rng", "vmw_vsock_virtio_transport"));
         List<String> needs = new ArrayList<>();
@@ -164,7 +164,7 @@ final class LinuxRun implements AutoCloseable {
         }
         Files.write(to.resolve("modules.dep"), needs);
         for (String list : List.of("modules.alias", "modules.builtin")) {
-            Files.copy(modules.folder().resolve(list), to.resolve(list));
+            Files.copy(modules.directory().resolve(list), to.resolve(list));
         }
     }
 
@@ -197,7 +197,7 @@ final class LinuxRun implements AutoCloseable {
 
     /** The root disk as the guest of the latest such case left it. */
     Path resultOfRoot() {
-        return folder.resolve("root.result");
+        return directory.resolve("root.result");
     }
 
     private static List<Path> classPath(List<LinuxCase> cases) {

@@ -10,7 +10,7 @@ import java.util.TreeMap;
 /** Locates the host programs that a node needs for guest networks and shared host directories. */
 final class NetworkTools {
     private static final List<String> NAMES = List.of("ip", "bridge", "nft", "sysctl", "dnsmasq", "virtiofsd");
-    private static final List<String> FOLDERS =
+    private static final List<String> DIRECTORIES =
             List.of("/usr/sbin", "/sbin", "/usr/bin", "/bin", "/usr/libexec", "/usr/lib/qemu");
 
     private NetworkTools() {}
@@ -25,8 +25,8 @@ final class NetworkTools {
     }
 
     private static Path find(String name) {
-        return FOLDERS.stream()
-                .map(folder -> Path.of(folder, name))
+        return DIRECTORIES.stream()
+                .map(directory -> Path.of(directory, name))
                 .filter(Files::isExecutable)
                 .findFirst()
                 .orElseThrow(() -> new ToolException(

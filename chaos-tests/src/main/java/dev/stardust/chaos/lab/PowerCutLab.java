@@ -23,7 +23,7 @@ public final class PowerCutLab implements AutoCloseable {
 
     private final LinuxRun run;
     private final List<LinuxCase> cases;
-    private final TempFolder work;
+    private final TempDirectory work;
     private final Path disk;
     private final Path log;
 
@@ -31,13 +31,13 @@ public final class PowerCutLab implements AutoCloseable {
      * Creates the disk with an empty ext4.
      *
      * @param caseName a case that runs forever
-     * @param folder receives temporary images and the latest console log, which is kept
+     * @param directory receives temporary images and the latest console log, which is kept
      */
-    public PowerCutLab(String caseName, Path folder) throws IOException {
+    public PowerCutLab(String caseName, Path directory) throws IOException {
         cases = List.of(LinuxCases.named(caseName));
-        run = new LinuxRun(LinuxMode.LAB, folder);
-        work = TempFolder.create(folder, caseName + "-");
-        log = folder.resolve(caseName + ".log");
+        run = new LinuxRun(LinuxMode.LAB, directory);
+        work = TempDirectory.create(directory, caseName + "-");
+        log = directory.resolve(caseName + ".log");
         disk = work.path().resolve("disk.ext4");
         try (RandomAccessFile file = new RandomAccessFile(disk.toFile(), "rw")) {
             file.setLength(DISK_BYTES);
@@ -53,7 +53,7 @@ public final class PowerCutLab implements AutoCloseable {
      * @throws ToolException with the console output, if the lab machine stops before the cut
      */
     public void cut(Consumer<String> lines, BooleanSupplier now) throws IOException {
-        try (TempFolder images = TempFolder.create(work.path(), "images-")) {
+        try (TempDirectory images = TempDirectory.create(work.path(), "images-")) {
             List<String> command = run.prepare(cases, images.path(), disk);
             boolean done = cut(command, lines, now);
             if (!done) {
@@ -71,7 +71,7 @@ public final class PowerCutLab implements AutoCloseable {
         LabConsole console = new LabConsole(cases.stream().map(LinuxCase::name).toList(), lines);
         LabWatchdog watch = new LabWatchdog(console, false);
         boolean[] cut = new boolean[1];
-        ProcessWatchdog care = new ProcessWatchdog() {
+        ProcessWatchdog policies = new ProcessWatchdog() {
             @Override
             public boolean shouldKill(Duration took) {
                 cut[0] = now.getAsBoolean();
@@ -83,7 +83,7 @@ public final class PowerCutLab implements AutoCloseable {
                 return watch.wake(took);
             }
         };
-        String end = ConsoleProcess.run(command, console, log, LIMIT, care);
+        String end = ConsoleProcess.run(command, console, log, LIMIT, policies);
         if (!cut[0] && !watch.hung()) {
             throw new ToolException(
                     ToolException.INTERNAL,
@@ -94,14 +94,15 @@ public final class PowerCutLab implements AutoCloseable {
     }
 
     /** Copies a directory from the disk as the next mount would see it. The disk itself is not modified. */
-    public void copy(String folder, Path target) throws IOException {
+    public void copy(String directory, Path target) throws IOException {
         Path copy = work.path().resolve("copy.ext4");
         External.run(TIMEOUT_S, List.of("cp", "--sparse=always", disk.toString(), copy.toString()));
         // Exit code 1 means that e2fsck repaired something. That is expected after a power cut, because it replays the
         // journal.
         External.run(
                 TIMEOUT_S, List.of("sh", "-c", "/usr/sbin/e2fsck -fy \"$1\" || [ $? -eq 1 ]", "sh", copy.toString()));
-        External.run(TIMEOUT_S, List.of("/usr/sbin/debugfs", "-R", "rdump /" + folder + " " + target, copy.toString()));
+        External.run(
+                TIMEOUT_S, List.of("/usr/sbin/debugfs", "-R", "rdump /" + directory + " " + target, copy.toString()));
         Files.delete(copy);
     }
 

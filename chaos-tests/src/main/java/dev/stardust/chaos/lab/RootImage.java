@@ -16,10 +16,10 @@ final class RootImage {
     private RootImage() {}
 
     static void make(Path busybox, Path image) throws IOException {
-        try (TempFolder content = TempFolder.create(image.getParent(), "root-")) {
+        try (TempDirectory content = TempDirectory.create(image.getParent(), "root-")) {
             Path tree = content.path();
-            for (String folder : List.of("bin", "sbin", "dev", "proc", "many")) {
-                Files.createDirectory(tree.resolve(folder));
+            for (String directory : List.of("bin", "sbin", "dev", "proc", "many")) {
+                Files.createDirectory(tree.resolve(directory));
             }
             Files.copy(busybox, tree.resolve("bin/busybox"));
             Path init = tree.resolve("sbin/init");

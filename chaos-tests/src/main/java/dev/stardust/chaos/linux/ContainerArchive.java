@@ -26,7 +26,7 @@ import org.apache.commons.compress.archivers.tar.TarConstants;
 public final class ContainerArchive {
     private static final int PROGRAM = 0100755;
     private static final int TEXT = 0100644;
-    private static final String FOLDERS = "bin/ dev/ etc/ proc/ root/ run/ srv/ sys/ tmp/";
+    private static final String DIRECTORIES = "bin/ dev/ etc/ proc/ root/ run/ srv/ sys/ tmp/";
     private static final String PROGRAMS =
             "cat chmod cut date echo grep hostname id ls mkdir ps pwd rm sh sleep stty tail tar"
                     + " test touch tr true umount uname wc";
@@ -109,9 +109,9 @@ public final class ContainerArchive {
     /** Returns the layer with busybox. */
     static byte[] layer(MoreFiles more) throws IOException {
         return tar(tar -> {
-            for (String folder : FOLDERS.split(" ")) {
-                TarArchiveEntry entry = new TarArchiveEntry(folder);
-                entry.setMode(folder.equals("tmp/") ? 041777 : 040755);
+            for (String directory : DIRECTORIES.split(" ")) {
+                TarArchiveEntry entry = new TarArchiveEntry(directory);
+                entry.setMode(directory.equals("tmp/") ? 041777 : 040755);
                 tar.putArchiveEntry(entry);
                 tar.closeArchiveEntry();
             }

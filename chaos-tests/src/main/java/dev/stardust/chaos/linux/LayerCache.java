@@ -4,7 +4,7 @@ import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.hypervisor.libc.Errno;
 import dev.stardust.hypervisor.libc.Libc;
 import dev.stardust.hypervisor.libc.MappedMemory;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -48,7 +48,7 @@ public record LayerCache(long sizeBytes, long layerFileBytes, long mountBytes) {
 
     /** Finds the shim of a running container. Its helpers have the same command line. */
     static ProcessHandle shim(LocalCluster.Member host, String container) {
-        String start = "stardust-shim " + host.vmFolder(container) + " ";
+        String start = "stardust-shim " + host.vmDirectory(container) + " ";
         Predicate<ProcessHandle> isShim =
                 process -> process.info().commandLine().orElse("").contains(start);
         return ProcessHandle.allProcesses()

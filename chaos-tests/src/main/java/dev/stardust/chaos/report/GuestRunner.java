@@ -4,7 +4,7 @@ import dev.stardust.chaos.ToolException;
 import dev.stardust.hypervisor.machine.KvmProof;
 import dev.stardust.hypervisor.machine.KvmSupport;
 import dev.stardust.vm.spec.Hypervisor;
-import dev.stardust.vm.worker.WorkerSettings;
+import dev.stardust.vm.worker.client.WorkerSettings;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -30,11 +30,12 @@ public final class GuestRunner {
 
     private static KvmSupport ask() {
         try {
-            Path folder = Files.createTempDirectory("stardust-kvm-");
+            Path directory = Files.createTempDirectory("stardust-kvm-");
             try {
-                return KvmProof.run(folder, WorkerSettings.DEFAULT_JAVA_OPTIONS, System.getProperty("java.class.path"));
+                return KvmProof.run(
+                        directory, WorkerSettings.DEFAULT_JAVA_OPTIONS, System.getProperty("java.class.path"));
             } finally {
-                Files.delete(folder);
+                Files.delete(directory);
             }
         } catch (IOException e) {
             throw new UncheckedIOException("cannot test whether KVM works", e);

@@ -49,17 +49,17 @@ public final class TestRun {
     static TestRun read(Path project, List<String> inLabs) throws IOException {
         TestRun run = new TestRun();
         for (Path report : found(project, "target/surefire-reports", "TEST-.*\\.xml")) {
-            String folder = report.getParent().getFileName().toString();
-            String place = inLabs.contains(folder) ? "in lab machines" : "on this host";
+            String directory = report.getParent().getFileName().toString();
+            String place = inLabs.contains(directory) ? "in lab machines" : "on this host";
             run.add(SurefireReport.read(report), place);
         }
         return run;
     }
 
-    private static List<Path> found(Path project, String folder, String name) throws IOException {
+    private static List<Path> found(Path project, String directory, String name) throws IOException {
         List<Path> found = new ArrayList<>();
         for (Path module : modules(project)) {
-            Path inside = module.resolve(folder);
+            Path inside = module.resolve(directory);
             if (Files.isDirectory(inside)) {
                 try (Stream<Path> files = Files.walk(inside)) {
                     files.filter(file -> file.getFileName().toString().matches(name))
@@ -72,7 +72,7 @@ public final class TestRun {
 
     private static List<Path> modules(Path project) throws IOException {
         try (Stream<Path> folders = Files.list(project)) {
-            return folders.filter(folder -> Files.exists(folder.resolve("pom.xml")))
+            return folders.filter(directory -> Files.exists(directory.resolve("pom.xml")))
                     .sorted()
                     .toList();
         }

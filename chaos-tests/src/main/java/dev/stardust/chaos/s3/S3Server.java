@@ -3,8 +3,8 @@ package dev.stardust.chaos.s3;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.lab.LabCache;
-import dev.stardust.chaos.lab.TempFolder;
-import dev.stardust.ops.local.FreePorts;
+import dev.stardust.chaos.lab.TempDirectory;
+import dev.stardust.ops.setup.local.FreePorts;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
@@ -67,10 +67,10 @@ public final class S3Server implements AutoCloseable {
     /** Returns a server that runs until this JVM exits. Each test uses a prefix of its own. */
     public static synchronized S3Server shared() throws IOException {
         if (shared == null) {
-            TempFolder folder = TempFolder.create(Path.of(System.getProperty("java.io.tmpdir")), "s3-");
-            S3Server server = new S3Server(folder.path(), "-XX:TieredStopAtLevel=1");
+            TempDirectory dir = TempDirectory.create(Path.of(System.getProperty("java.io.tmpdir")), "s3-");
+            S3Server server = new S3Server(dir.path(), "-XX:TieredStopAtLevel=1");
             Teardown teardown = new Teardown();
-            teardown.add(folder);
+            teardown.add(dir);
             teardown.add(server);
             shared = server;
         }
@@ -81,7 +81,7 @@ public final class S3Server implements AutoCloseable {
         return LabCache.ofUser()
                 .get(
                         "s3proxy-" + VERSION,
-                        folder -> External.run(
+                        dir -> External.run(
                                 DOWNLOAD_TIMEOUT_S,
                                 List.of(
                                         "mvn",
@@ -90,7 +90,7 @@ public final class S3Server implements AutoCloseable {
                                         "-N",
                                         "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy",
                                         "-Dartifact=org.gaul:s3proxy:" + VERSION + ":jar:jar-with-dependencies",
-                                        "-DoutputDirectory=" + folder)))
+                                        "-DoutputDirectory=" + dir)))
                 .resolve("s3proxy-" + VERSION + "-jar-with-dependencies.jar");
     }
 

@@ -1,9 +1,9 @@
 package dev.stardust.chaos.simulation;
 
 import dev.stardust.scheduler.placement.HostView;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.ReplicaEntry;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.ReplicaEntry;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
@@ -51,7 +51,7 @@ final class Invariants {
         }
     }
 
-    void afterChange(Picture before, Picture now) {
+    void afterChange(ClusterState before, ClusterState now) {
         now.all(Kind.REPLICAS).forEach((vm, copy) -> {
             if (!copy.equals(before.all(Kind.REPLICAS).get(vm))) {
                 require(
@@ -85,13 +85,13 @@ final class Invariants {
     }
 
     /** The counter value at which a starting VM continues, according to its volume's replica. */
-    long recovered(String vm, Picture picture) {
-        ReplicaEntry copy = picture.all(Kind.REPLICAS).get(vm);
+    long recovered(String vm, ClusterState state) {
+        ReplicaEntry copy = state.all(Kind.REPLICAS).get(vm);
         require(
                 copy == null || world.hosts.stream().anyMatch(host -> host.has(copy.base())),
                 () -> "no host has the data that " + vm + " had flushed");
         long count = copy == null ? 0 : part(copy, 2);
-        ReplicaEntry latest = world.picture().all(Kind.REPLICAS).get(vm);
+        ReplicaEntry latest = world.clusterState().all(Kind.REPLICAS).get(vm);
         require(
                 (latest == null ? 0 : part(latest, 2)) >= acknowledged.getOrDefault(vm, 0L),
                 () -> vm + " lost an acknowledged write");
@@ -102,12 +102,12 @@ final class Invariants {
     void atRest() {
         requireAllRun(" does not run on its assigned host, although all faults have ended");
         require(
-                world.picture().all(Kind.LEFT_BEHIND).isEmpty(),
+                world.clusterState().all(Kind.STALE_DISKS).isEmpty(),
                 () -> "hosts still have leftovers of VMs that moved to other hosts");
     }
 
     void requireAllRun(String otherwise) {
-        world.picture()
+        world.clusterState()
                 .placements()
                 .forEach((vm, place) -> require(
                         world.hosts.stream()

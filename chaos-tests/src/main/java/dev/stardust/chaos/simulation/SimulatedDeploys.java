@@ -1,23 +1,23 @@
 package dev.stardust.chaos.simulation;
 
+import dev.stardust.cluster.kv.Op;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.scheduler.actor.DeployOptions;
-import dev.stardust.scheduler.actor.DeploymentPlan;
-import dev.stardust.scheduler.actor.VmChange;
 import dev.stardust.scheduler.placement.Decision;
-import dev.stardust.scheduler.placement.Demand;
 import dev.stardust.scheduler.placement.FailoverPlan;
 import dev.stardust.scheduler.placement.HostView;
+import dev.stardust.scheduler.placement.PlacementRequest;
 import dev.stardust.scheduler.placement.Placer;
-import dev.stardust.vm.catalog.DrainEntry;
-import dev.stardust.vm.catalog.GuardEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.scheduler.request.DeployOptions;
+import dev.stardust.scheduler.request.VmChange;
+import dev.stardust.scheduler.rollout.DeploymentPlan;
 import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.DrainEntry;
+import dev.stardust.vm.state.GuardEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.Placement;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.VmEntry;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -38,8 +38,8 @@ final class SimulatedDeploys {
 
     /** Deploys up to three VMs of a random size, unless the cluster refuses them. */
     void deploy() {
-        Picture picture = world.picture();
-        if (isFailingOver(picture)) {
+        ClusterState state = world.clusterState();
+        if (isFailingOver(state)) {
             return;
         }
         String name = "app" + world.id();
@@ -49,11 +49,11 @@ final class SimulatedDeploys {
                                 .formatted(name, name, 1 + world.random.nextInt(3), 64 * (1 + world.random.nextInt(5))))
                 .vms()
                 .stream()
-                .map(vm -> VmEntry.of(vm, ResolvedSpec.of(vm, picture, (manifest, bytes) -> manifest), name, ""))
+                .map(vm -> VmEntry.of(vm, ResolvedSpec.of(vm, state, (manifest, bytes) -> manifest), name, ""))
                 .toList();
         List<VmChange> changes;
         try {
-            changes = DeploymentPlan.of(picture, name, wanted, DeployOptions.CAREFUL)
+            changes = DeploymentPlan.of(state, name, wanted, DeployOptions.CAREFUL)
                     .changes();
         } catch (ClusterException refused) {
             refusals += refused.getMessage().contains("the loss of zone") ? 1 : 0;
@@ -61,14 +61,13 @@ final class SimulatedDeploys {
         }
         List<Op> ops = new ArrayList<>();
         wanted.forEach(vm -> ops.add(Kind.VMS.put(vm.spec().name(), vm)));
-        changes.forEach(
-                change -> ops.addAll(assigning(change.vm(), new Placement(picture.hostNamed(change.host()), 1))));
+        changes.forEach(change -> ops.addAll(assigning(change.vm(), new Placement(state.hostNamed(change.host()), 1))));
         world.write(ops);
     }
 
     /** The scheduler's queue plans no other request until a failover is committed. */
-    private static boolean isFailingOver(Picture picture) {
-        return FailoverPlan.of(picture, Instant.EPOCH).stream()
+    private static boolean isFailingOver(ClusterState state) {
+        return FailoverPlan.of(state, Instant.EPOCH).stream()
                 .anyMatch(step -> !step.to().isEmpty());
     }
 
@@ -78,22 +77,23 @@ final class SimulatedDeploys {
 
     /** Moves all VMs of a host to other hosts and closes it to new ones, or does nothing. Returns whether it is empty. */
     boolean drain(SimulatedHost host) {
-        Picture picture = world.picture();
-        List<String> vms = picture.index().vmsOn(host.id).stream().sorted().toList();
-        if (isFailingOver(picture) || !host.guests.keySet().containsAll(vms)) {
+        ClusterState state = world.clusterState();
+        List<String> vms = state.index().vmsOn(host.id).stream().sorted().toList();
+        if (isFailingOver(state) || !host.guests.keySet().containsAll(vms)) {
             return false;
         }
-        Placer placer = new Placer(HostView.of(picture).stream()
+        Placer placer = new Placer(HostView.of(state).stream()
                 .filter(other -> !other.id().equals(host.id))
                 .toList());
         List<Op> ops = new ArrayList<>(List.of(Kind.DRAINS.put(host.id, new DrainEntry(null))));
         for (String vm : vms) {
-            VmEntry entry = picture.vms().get(vm);
-            if (!(placer.place(Demand.of(picture, entry, entry.spec().needs())) instanceof Decision.Placed placed)) {
+            VmEntry entry = state.vms().get(vm);
+            if (!(placer.place(PlacementRequest.of(state, entry, entry.spec().needs()))
+                    instanceof Decision.Placed placed)) {
                 return false;
             }
             ops.addAll(assigning(
-                    vm, new Placement(placed.hostId(), picture.placed(vm).epoch() + 1)));
+                    vm, new Placement(placed.hostId(), state.placed(vm).epoch() + 1)));
         }
         vms.forEach(host::release);
         world.write(ops);

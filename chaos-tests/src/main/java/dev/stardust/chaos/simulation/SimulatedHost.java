@@ -1,24 +1,24 @@
 package dev.stardust.chaos.simulation;
 
+import dev.stardust.cluster.kv.Change;
+import dev.stardust.cluster.kv.KvState;
+import dev.stardust.cluster.kv.LeaseExpirerCore;
+import dev.stardust.cluster.kv.LeaseKeeper;
+import dev.stardust.cluster.kv.LeaseKeeperCore;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.cluster.kv.Txn;
 import dev.stardust.cluster.membership.HostAddress;
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.cluster.registry.LeaseExpirerCore;
-import dev.stardust.cluster.registry.LeaseKeeper;
-import dev.stardust.cluster.registry.LeaseKeeperCore;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.cluster.registry.Txn;
 import dev.stardust.hypervisor.libc.DeadManTimer;
-import dev.stardust.ops.member.Member;
+import dev.stardust.ops.node.member.NodeRuntime;
 import dev.stardust.scheduler.placement.FailoverPlan;
 import dev.stardust.scheduler.placement.FenceCore;
 import dev.stardust.scheduler.placement.GuardPlan;
-import dev.stardust.vm.actor.VmState;
-import dev.stardust.vm.actor.VmView;
-import dev.stardust.vm.catalog.HostEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.ReplicaEntry;
+import dev.stardust.vm.host.VmState;
+import dev.stardust.vm.host.VmView;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.HostEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.ReplicaEntry;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -63,8 +63,8 @@ final class SimulatedHost {
     private LeaseExpirerCore expirer;
     private FenceCore fence;
     private boolean leased;
-    private RegistryState seen;
-    private Picture picture;
+    private KvState seen;
+    private ClusterState clusterState;
     private OptionalLong term = OptionalLong.empty();
     private long timerNs = DeadManTimer.NEVER;
     private int life;
@@ -184,12 +184,12 @@ final class SimulatedHost {
     }
 
     /** The host's latest view of the cluster state. */
-    RegistryState seen() {
+    KvState seen() {
         return seen;
     }
 
-    Picture picture() {
-        return picture;
+    ClusterState clusterState() {
+        return clusterState;
     }
 
     /** The operation that registers this host in the cluster state. */
@@ -238,7 +238,7 @@ final class SimulatedHost {
         }
         if (world.isReachedBy(this) && !deaf && world.random.nextInt(4) > 0) {
             seen = world.now();
-            picture = world.picture();
+            clusterState = world.clusterState();
         }
         keep(lease.tick(clockNs()));
         lead();
@@ -257,23 +257,29 @@ final class SimulatedHost {
         String name = LeaseKeeper.leaseOf(id);
         List<Op> ops = List.of(
                 Kind.FENCED.put(id, false),
-                new Op.LeaseRenew(name, Member.LEASE_TTL_MS),
+                new Op.LeaseRenew(name, NodeRuntime.LEASE_TTL_MS),
                 new Op.Put(LeaseKeeper.aliveKey(id), boot, name));
         if (tryStartRequest("enter")) {
-            world.send(this, new Change<>(List.of(world.picture().unchanged(Kind.FENCED, id)), ops, null), applied -> {
-                waits.remove("enter");
-                if (applied && lease == null) {
-                    lease = new LeaseKeeperCore(name, LeaseKeeper.aliveKey(id), boot, Member.LEASE_TTL_MS, world::id);
-                    expirer = new LeaseExpirerCore(
-                            world.bug == Bug.EARLY_START ? -Member.LEASE_TTL_MS / 2 : Member.LEASE_MARGIN_MS,
-                            2_000,
-                            world::id);
-                    fence = new FenceCore();
-                    leased = false;
-                    seen = world.now();
-                    picture = world.picture();
-                }
-            });
+            world.send(
+                    this,
+                    new Change<>(List.of(world.clusterState().unchanged(Kind.FENCED, id)), ops, null),
+                    applied -> {
+                        waits.remove("enter");
+                        if (applied && lease == null) {
+                            lease = new LeaseKeeperCore(
+                                    name, LeaseKeeper.aliveKey(id), boot, NodeRuntime.LEASE_TTL_MS, world::id);
+                            expirer = new LeaseExpirerCore(
+                                    world.bug == Bug.EARLY_START
+                                            ? -NodeRuntime.LEASE_TTL_MS / 2
+                                            : NodeRuntime.LEASE_MARGIN_MS,
+                                    2_000,
+                                    world::id);
+                            fence = new FenceCore();
+                            leased = false;
+                            seen = world.now();
+                            clusterState = world.clusterState();
+                        }
+                    });
         }
     }
 
@@ -299,14 +305,16 @@ final class SimulatedHost {
         for (Txn end : expirer.tick(clockNs(), term, seen.leaseViews())) {
             world.ask(this, () -> world.apply(end), applied -> {});
         }
-        if (term.isPresent() && picture.living().size() < picture.hosts().size()) {
-            Change<?> change = FailoverPlan.change(picture, FailoverPlan.of(picture, Instant.EPOCH), term.getAsLong());
+        if (term.isPresent()
+                && clusterState.living().size() < clusterState.hosts().size()) {
+            Change<?> change =
+                    FailoverPlan.change(clusterState, FailoverPlan.of(clusterState, Instant.EPOCH), term.getAsLong());
             // One at a time, as in the scheduler's queue, so that each failover sees the capacity that the previous one
             // used.
             if (!change.then().isEmpty() && tryStartRequest("failover")) {
                 world.ask(
                         this,
-                        world::picture,
+                        world::clusterState,
                         now -> world.send(
                                 this,
                                 FailoverPlan.change(now, FailoverPlan.of(now, Instant.EPOCH), term.orElse(0)),
@@ -316,12 +324,12 @@ final class SimulatedHost {
     }
 
     private void arm() {
-        if (leased && !picture.find(Kind.FENCED, id).orElse(false) && tryStartRequest("fence")) {
+        if (leased && !clusterState.find(Kind.FENCED, id).orElse(false) && tryStartRequest("fence")) {
             fence.next(true, clockNs())
                     .ifPresentOrElse(
                             on -> {
                                 setTimer();
-                                world.send(this, FenceCore.change(picture, id, on), applied -> {
+                                world.send(this, FenceCore.change(clusterState, id, on), applied -> {
                                     waits.remove("fence");
                                     if (applied) {
                                         fence.written(on);
@@ -333,38 +341,38 @@ final class SimulatedHost {
     }
 
     private void guard() {
-        GuardPlan.due(picture, id, records.keySet())
-                .forEach(vm -> records.put(vm, picture.placed(vm).epoch()));
+        GuardPlan.due(clusterState, id, records.keySet())
+                .forEach(vm -> records.put(vm, clusterState.placed(vm).epoch()));
         Map<String, VmView> views = new TreeMap<>();
         records.forEach((vm, epoch) -> views.put(
                 vm,
                 guests.containsKey(vm)
                         ? new VmView(vm, VmState.RUNNING.label(), "", epoch, 0, "w-f-0", 0, "", null, null, true, 0)
                         : new VmView(vm, VmState.FAILED.label(), "", epoch, 0, "", 0, "", null, null, true, 0)));
-        Change<Void> guards = GuardPlan.guards(picture, id, views);
+        Change<Void> guards = GuardPlan.guards(clusterState, id, views);
         if (!guards.then().isEmpty()) {
             world.send(this, guards, applied -> {});
         }
         for (VmView view : views.values()) {
-            if (GuardPlan.isStray(picture, id, view)) {
+            if (GuardPlan.isStray(clusterState, id, view)) {
                 evict(view);
-            } else if (!guests.containsKey(view.name()) && picture.isAt(view.name(), id, view.epoch())) {
+            } else if (!guests.containsKey(view.name()) && clusterState.isAt(view.name(), id, view.epoch())) {
                 start(view.name(), view.epoch());
             }
         }
-        picture.all(Kind.LEFT_BEHIND).keySet().stream()
+        clusterState.all(Kind.STALE_DISKS).keySet().stream()
                 .filter(key -> key.startsWith(id + "/") && !records.containsKey(key.substring(id.length() + 1)))
                 .forEach(key -> world.send(
                         this,
                         new Change<>(
-                                List.of(picture.unchanged(Kind.LEFT_BEHIND, key)),
-                                List.of(Kind.LEFT_BEHIND.delete(key)),
+                                List.of(clusterState.unchanged(Kind.STALE_DISKS, key)),
+                                List.of(Kind.STALE_DISKS.delete(key)),
                                 null),
                         applied -> {}));
     }
 
     private void evict(VmView view) {
-        world.ask(this, world::picture, now -> {
+        world.ask(this, world::clusterState, now -> {
             if (GuardPlan.isStray(now, id, view) && records.remove(view.name(), view.epoch())) {
                 guests.remove(view.name());
             }
@@ -381,7 +389,7 @@ final class SimulatedHost {
         }
         setTimer();
         long armedNs = timerNs;
-        Consumer<Picture> permitted = now -> {
+        Consumer<ClusterState> permitted = now -> {
             waits.remove("start " + vm);
             boolean lives = world.bug == Bug.NO_PERMIT || armedNs == DeadManTimer.NEVER || clockNs() < armedNs;
             if (lives && now.isAt(vm, id, epoch) && Long.valueOf(epoch).equals(records.get(vm))) {
@@ -389,9 +397,9 @@ final class SimulatedHost {
             }
         };
         if (world.bug == Bug.NO_PERMIT) {
-            permitted.accept(picture);
+            permitted.accept(clusterState);
         } else {
-            world.ask(this, world::picture, permitted);
+            world.ask(this, world::clusterState, permitted);
         }
     }
 
@@ -402,7 +410,7 @@ final class SimulatedHost {
         if (other == this
                 || !other.canSend()
                 || !canSend()
-                || !picture.isAt(vm, id, guest.epoch)
+                || !clusterState.isAt(vm, id, guest.epoch)
                 || !tryStartRequest("write " + vm)) {
             return;
         }
@@ -412,7 +420,7 @@ final class SimulatedHost {
         // Stands for the VM's mirror, which has its own simulation: a write counts only while the VM has this
         // placement.
         Change<Void> change = new Change<>(
-                List.of(picture.unchanged(Kind.PLACEMENTS, vm), picture.unchanged(Kind.REPLICAS, vm)),
+                List.of(clusterState.unchanged(Kind.PLACEMENTS, vm), clusterState.unchanged(Kind.REPLICAS, vm)),
                 List.of(Kind.REPLICAS.put(vm, ReplicaEntry.of(id, batch))),
                 null);
         world.send(

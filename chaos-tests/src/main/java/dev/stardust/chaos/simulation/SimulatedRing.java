@@ -1,17 +1,17 @@
 package dev.stardust.chaos.simulation;
 
 import dev.stardust.chunk.ring.Holders;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.cluster.registry.Txn;
+import dev.stardust.cluster.kv.KvState;
+import dev.stardust.cluster.kv.Txn;
 import dev.stardust.cluster.ring.HashRing;
 import dev.stardust.cluster.ring.RingMembership;
 import dev.stardust.cluster.ring.RingSnapshot;
 import dev.stardust.cluster.ring.Zones;
-import dev.stardust.ops.member.Departures;
+import dev.stardust.ops.node.member.HostRemover;
 import dev.stardust.scheduler.host.Fence;
-import dev.stardust.vm.catalog.CopyEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.CopyEntry;
+import dev.stardust.vm.state.Kind;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HashMap;
@@ -84,7 +84,7 @@ final class SimulatedRing {
         return shards.get(chunk);
     }
 
-    HashRing ringOf(RegistryState state) {
+    HashRing ringOf(KvState state) {
         return rings.computeIfAbsent(
                 state.get(RingSnapshot.KEY).orElseThrow().value(), json -> HashRing.of(RingSnapshot.fromJson(json)));
     }
@@ -200,14 +200,14 @@ final class SimulatedRing {
      */
     private void removeUnforced() {
         for (SimulatedHost host : List.copyOf(world.hosts)) {
-            Picture picture = world.picture();
+            ClusterState clusterState = world.clusterState();
             // The cluster cannot know about a disk that was lost seconds ago.
             boolean unnoticed = world.hosts.stream()
-                    .anyMatch(any -> any.isGone() && picture.living().contains(any.id));
+                    .anyMatch(any -> any.isGone() && clusterState.living().contains(any.id));
             if (!unnoticed
-                    && !picture.living().contains(host.id)
+                    && !clusterState.living().contains(host.id)
                     && (world.bug == Bug.NO_COPY_CHECK
-                            || !Departures.mayHaveOnlyCopies(picture, ringOf(world.now()), host.id))) {
+                            || !HostRemover.mayHaveOnlyCopies(clusterState, ringOf(world.now()), host.id))) {
                 remove(host);
                 return;
             }
@@ -217,9 +217,9 @@ final class SimulatedRing {
     /** Simulates {@code node rm --force} of hosts that lost their disks, once they are dead and have no VMs. */
     void removeLost() {
         world.hosts.stream()
-                .filter(host -> host.isGone() && !world.picture().living().contains(host.id))
+                .filter(host -> host.isGone() && !world.clusterState().living().contains(host.id))
                 .filter(host -> removesLostHosts
-                        && world.picture().index().vmsOn(host.id).isEmpty())
+                        && world.clusterState().index().vmsOn(host.id).isEmpty())
                 .toList()
                 .forEach(this::remove);
     }
@@ -233,7 +233,7 @@ final class SimulatedRing {
     /** Forgets a host that has left the ring, and destroys its data. */
     void left(SimulatedStore store) {
         departures++;
-        world.apply(new Txn(world.id(), List.of(), Departures.forgetting(world.picture(), store.host.id)));
+        world.apply(new Txn(world.id(), List.of(), HostRemover.forgetting(world.clusterState(), store.host.id)));
         world.hosts.remove(store.host);
         destroy(store);
     }
@@ -246,12 +246,13 @@ final class SimulatedRing {
 
     /** Whether all hosts are alive and {@code cluster status} would report full replication. */
     boolean areCopiesInPlace() {
-        Picture picture = world.picture();
-        CopyEntry due = CopyEntry.due(ringOf(world.now()).snapshot(), picture);
+        ClusterState clusterState = world.clusterState();
+        CopyEntry due = CopyEntry.due(ringOf(world.now()).snapshot(), clusterState);
         return world.hosts.stream()
                 .allMatch(host -> !host.isGone()
-                        && picture.living().contains(host.id)
-                        && picture.find(Kind.COPIES, host.id)
+                        && clusterState.living().contains(host.id)
+                        && clusterState
+                                .find(Kind.COPIES, host.id)
                                 .filter(told -> told.percentOf(due) == 100)
                                 .isPresent());
     }
@@ -266,7 +267,7 @@ final class SimulatedRing {
         world.invariants.require(
                 areCopiesInPlace(),
                 () -> "chunk replication is incomplete, although all faults have ended: "
-                        + new TreeMap<>(world.picture().all(Kind.COPIES)));
+                        + new TreeMap<>(world.clusterState().all(Kind.COPIES)));
         requireCopies(COPIES, " lacks a replica, although replication is reported as complete");
     }
 

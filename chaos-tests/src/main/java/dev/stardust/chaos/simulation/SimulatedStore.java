@@ -2,16 +2,16 @@ package dev.stardust.chaos.simulation;
 
 import dev.stardust.chunk.ring.CopyPass;
 import dev.stardust.chunk.ring.Holders;
+import dev.stardust.cluster.kv.Change;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.ring.HashRing;
-import dev.stardust.ops.member.CopyTimes;
-import dev.stardust.ops.member.Departures;
-import dev.stardust.ops.member.OwedCopies;
-import dev.stardust.ops.store.SurplusChunks;
-import dev.stardust.vm.catalog.CopyEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.ops.host.store.SurplusChunks;
+import dev.stardust.ops.node.member.CopyTimes;
+import dev.stardust.ops.node.member.HostRemover;
+import dev.stardust.ops.node.member.OwedCopies;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.CopyEntry;
+import dev.stardust.vm.state.Kind;
 import java.util.BitSet;
 import java.util.HashSet;
 import java.util.List;
@@ -26,7 +26,7 @@ import java.util.function.Supplier;
 
 /**
  * The chunk store of a simulated host, in which chunks are just numbers. It replicates chunks and leaves the cluster
- * with the same decision logic as {@code ChunkReplicator} and {@link Departures}.
+ * with the same decision logic as {@code ChunkReplicator} and {@link HostRemover}.
  */
 final class SimulatedStore {
     private static final long LOOK_NS = 2_000 * World.MS;
@@ -102,32 +102,32 @@ final class SimulatedStore {
         }
         learn(all.ringOf(host.seen()));
         if (ring.members().contains(host.id)) {
-            keepCopies(host.picture());
+            keepCopies(host.clusterState());
         } else if (!leaves) {
             world.ask(host, () -> host.isGone() || leaves ? ring : all.join(host.id), this::learn);
         }
     }
 
-    private void keepCopies(Picture picture) {
-        CopyEntry due = CopyEntry.due(ring.snapshot(), picture);
+    private void keepCopies(ClusterState state) {
+        CopyEntry due = CopyEntry.due(ring.snapshot(), state);
         if (copies) {
             return;
         }
-        CopyEntry written = picture.find(Kind.COPIES, host.id).orElse(NOTHING_TOLD);
-        CopyEntry told = all.repaysCopies ? owed.standing(written, ring.snapshot(), picture) : written;
+        CopyEntry written = state.find(Kind.COPIES, host.id).orElse(NOTHING_TOLD);
+        CopyEntry told = all.repaysCopies ? owed.standing(written, ring.snapshot(), state) : written;
         if (!told.equals(written)) {
             // A node waits for the commit, so this report never overtakes that of the pass.
             world.send(
                     host,
                     new Change<>(
-                            List.of(picture.unchanged(Kind.COPIES, host.id)),
+                            List.of(state.unchanged(Kind.COPIES, host.id)),
                             List.of(Kind.COPIES.put(host.id, told)),
                             null),
                     applied -> {});
         } else if (times.begins(told, due, world.nowNs() / World.MS)) {
             copies = true;
-            owed.passBegins(due, picture);
-            pass(ring, picture.living(), whole -> {
+            owed.passBegins(due, state);
+            pass(ring, state.living(), whole -> {
                 copies = false;
                 times.ended(world.nowNs() / World.MS);
                 world.send(
@@ -146,13 +146,16 @@ final class SimulatedStore {
     /** Simulates {@link SurplusChunks}: the owners confirm their copies, and then this host deletes its own. */
     void trim(IntConsumer removed) {
         HashRing by = ring;
-        if (!host.works() || !SurplusChunks.isSettled(by, host.picture())) {
+        if (!host.works() || !SurplusChunks.isSettled(by, host.clusterState())) {
             return;
         }
         BitSet surplus = new BitSet();
         chunks.stream().filter(chunk -> !by.owns(host.id, all.shardOf(chunk))).forEach(surplus::set);
         offer(by, byHolder(surplus, new Holders(by, by.members())), 1, true, confirmed -> {
-            if (confirmed && !copies && ring.epoch() == by.epoch() && SurplusChunks.isSettled(by, host.picture())) {
+            if (confirmed
+                    && !copies
+                    && ring.epoch() == by.epoch()
+                    && SurplusChunks.isSettled(by, host.clusterState())) {
                 surplus.and(chunks);
                 chunks.andNot(surplus);
                 removed.accept(surplus.cardinality());
@@ -201,8 +204,8 @@ final class SimulatedStore {
             return;
         }
         leaves = true;
-        whileDispensable(picture -> {
-            Set<String> others = new HashSet<>(picture.living());
+        whileDispensable(state -> {
+            Set<String> others = new HashSet<>(state.living());
             others.remove(host.id);
             pass(ring, others, continueIfComplete(this::leaveRing));
         });
@@ -211,7 +214,7 @@ final class SimulatedStore {
     private void leaveRing() {
         ask(() -> host.isGone() ? ring : all.leave(host.id), without -> {
             learn(without);
-            pass(without, without.members(), continueIfComplete(() -> whileDispensable(picture -> all.left(this))));
+            pass(without, without.members(), continueIfComplete(() -> whileDispensable(state -> all.left(this))));
         });
     }
 
@@ -224,15 +227,15 @@ final class SimulatedStore {
         };
     }
 
-    private void whileDispensable(Consumer<Picture> next) {
-        ask(world::picture, picture -> {
+    private void whileDispensable(Consumer<ClusterState> next) {
+        ask(world::clusterState, state -> {
             try {
-                Departures.requireDispensable(picture, host.id);
+                HostRemover.requireDispensable(state, host.id);
             } catch (ClusterException refused) {
                 leaves = false;
                 return;
             }
-            next.accept(picture);
+            next.accept(state);
         });
     }
 

@@ -1,16 +1,16 @@
 package dev.stardust.chaos.simulation;
 
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.Txn;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.cluster.kv.Txn;
 import dev.stardust.scheduler.host.Fence;
-import dev.stardust.vm.catalog.GuardEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.DeploymentSpec;
 import dev.stardust.vm.spec.VmSpec;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.GuardEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.Placement;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.VmEntry;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -106,7 +106,10 @@ public record SimulationRun(long seed, long steps, int failovers, int departures
             ops.add(Kind.VMS.put(
                     vm.name(),
                     VmEntry.of(
-                            vm, ResolvedSpec.of(vm, Picture.EMPTY, (manifest, bytes) -> manifest), "simulated", "")));
+                            vm,
+                            ResolvedSpec.of(vm, ClusterState.EMPTY, (manifest, bytes) -> manifest),
+                            "simulated",
+                            "")));
             ops.add(Kind.PLACEMENTS.put(vm.name(), place));
             ops.add(Kind.GUARDS.put(vm.name(), new GuardEntry(place, true)));
         }

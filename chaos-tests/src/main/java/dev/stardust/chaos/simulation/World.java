@@ -1,15 +1,15 @@
 package dev.stardust.chaos.simulation;
 
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.Registry;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.cluster.registry.Txn;
-import dev.stardust.cluster.registry.TxnResult;
-import dev.stardust.cluster.registry.WatchEvent;
+import dev.stardust.cluster.kv.Change;
+import dev.stardust.cluster.kv.KvState;
+import dev.stardust.cluster.kv.KvStore;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.cluster.kv.Txn;
+import dev.stardust.cluster.kv.TxnResult;
+import dev.stardust.cluster.kv.WatchEvent;
 import dev.stardust.scheduler.host.Fence;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.StateCache;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -26,7 +26,7 @@ import java.util.function.Supplier;
  * The discrete-event simulator: it provides the clock, the network and the cluster state. The cluster state is a single
  * log, because Raft is tested separately. Times are in nanoseconds.
  */
-final class World implements Registry {
+final class World implements KvStore {
     static final long MS = 1_000_000;
 
     final SplittableRandom random;
@@ -41,9 +41,9 @@ final class World implements Registry {
 
     private final PriorityQueue<Due> due =
             new PriorityQueue<>(Comparator.comparingLong(Due::atNs).thenComparingLong(Due::number));
-    private final Catalog catalog;
+    private final StateCache stateCache;
     private Consumer<List<WatchEvent>> watcher;
-    private RegistryState state = RegistryState.EMPTY;
+    private KvState state = KvState.EMPTY;
     private long nowNs;
     private long numbers;
     private long term = 1;
@@ -53,7 +53,7 @@ final class World implements Registry {
     World(long seed, Bug bug) {
         random = new SplittableRandom(seed);
         this.bug = bug;
-        catalog = Catalog.of(this);
+        stateCache = StateCache.of(this);
     }
 
     long nowNs() {
@@ -64,8 +64,8 @@ final class World implements Registry {
         return Long.toString(++numbers);
     }
 
-    Picture picture() {
-        return catalog.now();
+    ClusterState clusterState() {
+        return stateCache.now();
     }
 
     /** While this is on, some messages are delayed by seconds or lost. */
@@ -156,12 +156,12 @@ final class World implements Registry {
     }
 
     boolean apply(Txn txn) {
-        Picture before = picture();
-        RegistryState.Applied applied = state.apply(term, state.index() + 1, txn);
+        ClusterState before = clusterState();
+        KvState.Applied applied = state.apply(term, state.index() + 1, txn);
         state = applied.state();
         if (!applied.events().isEmpty()) {
             watcher.accept(applied.events());
-            invariants.afterChange(before, picture());
+            invariants.afterChange(before, clusterState());
         }
         return applied.result().applied();
     }
@@ -172,12 +172,12 @@ final class World implements Registry {
     }
 
     @Override
-    public CompletionStage<RegistryState> current() {
+    public CompletionStage<KvState> current() {
         return CompletableFuture.completedStage(state);
     }
 
     @Override
-    public RegistryState now() {
+    public KvState now() {
         return state;
     }
 

@@ -5,10 +5,10 @@ import dev.stardust.scheduler.host.Fence;
 import dev.stardust.scheduler.placement.FailoverPlan;
 import dev.stardust.scheduler.placement.LossPlan;
 import dev.stardust.scheduler.placement.VoterPlan;
-import dev.stardust.vm.catalog.ClusterSetting;
-import dev.stardust.vm.catalog.HostLabels;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.state.ClusterSetting;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.HostLabels;
+import dev.stardust.vm.state.Kind;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -162,16 +162,16 @@ final class ZoneSimulation {
 
     /** Does the work of the leader's reconcilers for the ring and the voters. */
     private void reconcile() {
-        Picture picture = world.picture();
-        Zones labels = HostLabels.zones(picture);
+        ClusterState state = world.clusterState();
+        Zones labels = HostLabels.zones(state);
         if (flaw != Flaw.NO_RING_ZONES) {
             ring.spreadOver(labels);
         }
         List<String> ids = world.hosts.stream().map(host -> host.id).toList();
-        if (flaw != Flaw.NO_VOTER_SPREAD && picture.living().containsAll(voters())) {
+        if (flaw != Flaw.NO_VOTER_SPREAD && state.living().containsAll(voters())) {
             List<String> listeners = ids.stream()
                     .skip(Fence.LEAST_VOTERS)
-                    .filter(picture.living()::contains)
+                    .filter(state.living()::contains)
                     .toList();
             VoterPlan.next(voters(), listeners, labels, world.leader().orElse(""))
                     .ifPresent(
@@ -211,7 +211,7 @@ final class ZoneSimulation {
     /** The VMs of a host fail over only if it has armed its fence. */
     private boolean mayRetire(SimulatedHost host) {
         return host.works()
-                && world.picture().find(Kind.FENCED, host.id).orElse(false)
+                && world.clusterState().find(Kind.FENCED, host.id).orElse(false)
                 && world.hosts.stream()
                         .anyMatch(other -> other != host
                                 && !retiring.contains(other.id)
@@ -253,20 +253,20 @@ final class ZoneSimulation {
     }
 
     private boolean areAllHostsReady() {
-        Picture picture = world.picture();
+        ClusterState state = world.clusterState();
         return world.hosts.stream()
                 .filter(host -> !host.isGone())
-                .allMatch(host -> picture.living().contains(host.id)
-                        && picture.find(Kind.FENCED, host.id).orElse(false)
-                        && picture.find(Kind.LABELS, host.id).isPresent());
+                .allMatch(host -> state.living().contains(host.id)
+                        && state.find(Kind.FENCED, host.id).orElse(false)
+                        && state.find(Kind.LABELS, host.id).isPresent());
     }
 
     private boolean lacksCapacity() {
-        Picture picture = world.picture();
-        return FailoverPlan.of(picture, Instant.EPOCH).stream()
+        ClusterState state = world.clusterState();
+        return FailoverPlan.of(state, Instant.EPOCH).stream()
                         .anyMatch(step -> step.to().isEmpty())
                 || (flaw != Flaw.NO_RESERVE
-                        && !LossPlan.of(picture, LossPlan.Scope.ZONE).isEmpty());
+                        && !LossPlan.of(state, LossPlan.Scope.ZONE).isEmpty());
     }
 
     private boolean isStatusSound() {
@@ -274,7 +274,7 @@ final class ZoneSimulation {
                 && ring.areCopiesInPlace()
                 && !lacksCapacity()
                 && (flaw == Flaw.NO_VOTER_SPREAD
-                        || LossPlan.holdingMajority(world.picture(), LossPlan.Scope.ZONE, voters())
+                        || LossPlan.holdingMajority(world.clusterState(), LossPlan.Scope.ZONE, voters())
                                 .isEmpty());
     }
 
@@ -285,7 +285,7 @@ final class ZoneSimulation {
         }
         String lost = anyZone();
         for (SimulatedHost host : world.hosts.stream().filter(in(lost)).toList()) {
-            restarted += world.picture().index().vmsOn(host.id).size();
+            restarted += world.clusterState().index().vmsOn(host.id).size();
             host.destroy();
         }
         ring.removesLostHosts = false;

@@ -7,7 +7,7 @@ import dev.stardust.chaos.bench.disks.DatabaseCluster;
 import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.s3.S3Server;
-import dev.stardust.chunk.file.ProcessUser;
+import dev.stardust.chunk.store.file.ProcessUser;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -54,7 +54,8 @@ final class ChurnCommand implements Callable<Integer>, Need.Declared {
         try (Teardown teardown = new Teardown()) {
             DatabaseCluster cluster = DatabaseCluster.start(teardown);
             ChurnRounds rounds = new ChurnRounds(
-                    cluster, teardown.add(new S3Server(cluster.nodes().folder().resolve("s3"))));
+                    cluster,
+                    teardown.add(new S3Server(cluster.nodes().directory().resolve("s3"))));
             ResourceHistory history = churn(cluster, rounds);
             report.add(rounds.count() + " rounds. Each figure is the sum over the three nodes.")
                     .add(history.table())

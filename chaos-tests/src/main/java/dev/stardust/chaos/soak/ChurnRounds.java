@@ -6,9 +6,9 @@ import dev.stardust.chaos.bench.disks.DatabaseImage;
 import dev.stardust.chaos.s3.S3Server;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.event.EventLog;
-import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.cluster.kv.KvState;
 import dev.stardust.ops.apiclient.ApiClient;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -60,7 +60,7 @@ final class ChurnRounds {
      */
     void fillHistories() {
         List<Member> nodes = cluster.nodes().members();
-        int changes = Math.max(EventLog.KEPT, RegistryState.RESULT_WINDOW / nodes.size() + 1);
+        int changes = Math.max(EventLog.KEPT, KvState.RESULT_WINDOW / nodes.size() + 1);
         CompletableFuture.allOf(nodes.stream()
                         .map(node -> CompletableFuture.runAsync(
                                 () -> relabel(node, changes),
@@ -119,7 +119,7 @@ final class ChurnRounds {
 
     private void deploy(String name, int revision) throws IOException {
         Path file = Files.writeString(
-                cluster.nodes().folder().resolve("compose.yaml"),
+                cluster.nodes().directory().resolve("compose.yaml"),
                 COMPOSE.formatted(name, DatabaseImage.NAME, revision));
         cluster.run("deploy --runtime container --name " + name, file.toString());
     }

@@ -16,7 +16,7 @@ import dev.stardust.chaos.fault.Victim;
 import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -101,10 +101,10 @@ final class KillsCommand implements Callable<Integer>, Need.Declared {
         }
         long used = seed != null ? seed : System.nanoTime() & 0xffff_ffffL;
         String machine = MachineDescription.text();
-        Path folder = Files.createTempDirectory("stardust-kills-");
-        System.out.println("The nodes' logs are in " + folder + ". They are deleted if the run succeeds.");
+        Path directory = Files.createTempDirectory("stardust-kills-");
+        System.out.println("The nodes' logs are in " + directory + ". They are deleted if the run succeeds.");
         try (Teardown teardown = new Teardown()) {
-            TestCluster cluster = teardown.add(TestCluster.start(folder, NODES, used));
+            TestCluster cluster = teardown.add(TestCluster.start(directory, NODES, used));
             MigrationKill kills = new MigrationKill(cluster);
             long copyMs = kinds.contains(MoveKind.LIVE) ? kills.baselineCopyMs("calm") : 0;
             MoveKill moves =
@@ -127,7 +127,7 @@ final class KillsCommand implements Callable<Integer>, Need.Declared {
         if (results().anyMatch(r -> !r.wrong().isEmpty())) {
             return ToolException.INTERNAL;
         }
-        LocalCluster.deleteTree(folder);
+        LocalCluster.deleteTree(directory);
         return 0;
     }
 

@@ -6,7 +6,7 @@ import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.chaos.soak.KvmSteps.Step;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.nio.file.Files;

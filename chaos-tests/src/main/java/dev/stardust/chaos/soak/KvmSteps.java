@@ -9,8 +9,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chaos.linux.Pty;
 import dev.stardust.chaos.soak.KvmCluster.Layout;
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.launch.Installation;
+import dev.stardust.ops.cli.demo.GuestLog;
+import dev.stardust.ops.setup.launch.Installation;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -26,7 +26,7 @@ final class KvmSteps {
             new Step("readme", KvmSteps::readme),
             new Step("volume", KvmSteps::volume),
             new Step("port", KvmSteps::port),
-            new Step("folder", KvmSteps::folder),
+            new Step("folder", KvmSteps::directory),
             new Step("restore", KvmSteps::restore),
             new Step("clone", KvmSteps::cloneVm),
             new Step("pack", KvmSteps::pack),
@@ -120,7 +120,7 @@ final class KvmSteps {
         requireConfinedOnKvm(cluster, "sleeper");
     }
 
-    private static void folder(KvmCluster cluster) throws IOException, InterruptedException {
+    private static void directory(KvmCluster cluster) throws IOException, InterruptedException {
         cluster.lab().shell("mkdir /lab/site && echo host >/lab/site/in");
         cluster.runInLab("-d --name sharing -v /lab/site:/site busybox sleep 100000");
         expect("host", cluster.exec("sharing", "cat /site/in && echo guest >/site/out"));

@@ -11,13 +11,13 @@ import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.ops.apiclient.ApiClient;
-import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.ops.demo.ProcessTable;
-import dev.stardust.ops.demo.ProcessTable.Found;
-import dev.stardust.vm.catalog.ClusterSetting;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.ops.cli.context.Jobs;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.ProcessTable;
+import dev.stardust.ops.cli.demo.ProcessTable.Found;
+import dev.stardust.vm.state.ClusterSetting;
+import dev.stardust.vm.state.ClusterState;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -62,7 +62,7 @@ final class LeasesCommand implements Callable<Integer>, Need.Declared {
             names = "--lease",
             paramLabel = "N",
             description = "Set the lease to N seconds, from 7 to 120 (default: 12).")
-    private String lease = ClusterSetting.LEASE.in(Picture.EMPTY);
+    private String lease = ClusterSetting.LEASE.in(ClusterState.EMPTY);
 
     @Option(names = "--always-busy", description = "Keep all CPUs busy during both halves of the run.")
     private boolean alwaysBusy;

@@ -9,10 +9,10 @@ import dev.stardust.chaos.net.ShapedLink;
 import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
-import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.context.Jobs;
+import dev.stardust.ops.cli.demo.GuestLog;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -86,11 +86,11 @@ final class LinkCommand implements Callable<Integer>, Need.Declared {
     }
 
     private void soak(Teardown teardown, Report report) throws IOException {
-        Path folder = Files.createTempDirectory("stardust-link-");
-        teardown.add(() -> LocalCluster.deleteTree(folder));
+        Path directory = Files.createTempDirectory("stardust-link-");
+        teardown.add(() -> LocalCluster.deleteTree(directory));
         link = teardown.add(ShapedLink.create("sdlink", "10.213.10.", ShapedLink.Shape.GIGABIT));
-        cluster =
-                teardown.add(new LocalCluster(folder, List.of("--memory-mib", "16384", "--downtime-limit-ms", "8000")));
+        cluster = teardown.add(
+                new LocalCluster(directory, List.of("--memory-mib", "16384", "--downtime-limit-ms", "8000")));
         Member free = cluster.add("free", link.first().address(), PORT_BASE, link.first()::wrap);
         Member limited = cluster.add("limited", link.second().address(), PORT_BASE, command -> {
             List<String> withBudget = new ArrayList<>(List.of("env", "STARDUST_BANDWIDTH_MIBS=" + BUDGET_MIBS));

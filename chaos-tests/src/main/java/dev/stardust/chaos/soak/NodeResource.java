@@ -5,9 +5,9 @@ import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.bench.InProcessCli;
 import dev.stardust.chaos.bench.disks.DatabaseCluster;
 import dev.stardust.chaos.bench.store.DiskUse;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.ops.demo.ProcessTable;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.ProcessTable;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -129,7 +129,7 @@ enum NodeResource {
     }
 
     private static long stateBytes(DatabaseCluster cluster, Member node) throws IOException {
-        Path file = cluster.nodes().folder().resolve("state.backup");
+        Path file = cluster.nodes().directory().resolve("state.backup");
         new InProcessCli(cluster.nodes(), node).run("cluster", "backup", file.toString());
         return Files.size(file);
     }

@@ -11,10 +11,10 @@ import dev.stardust.chaos.bench.disks.DatabaseCluster;
 import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
-import dev.stardust.chunk.file.ProcessUser;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.ops.demo.ProcessTable;
+import dev.stardust.chunk.store.file.ProcessUser;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.ProcessTable;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -169,7 +169,7 @@ final class PostgresCommand implements Callable<Integer>, Need.Declared {
     }
 
     private void killGuest(Member host) {
-        List<Integer> emulators = ProcessTable.inFolder("qemu-system", host.vmFolder(VM));
+        List<Integer> emulators = ProcessTable.inDirectory("qemu-system", host.vmDirectory(VM));
         long pid = emulators.isEmpty()
                 ? cluster.get("/vms/" + VM).path("workerPid").asLong()
                 : emulators.get(0);
@@ -205,7 +205,7 @@ final class PostgresCommand implements Callable<Integer>, Need.Declared {
         LocalCluster.await(
                 victim.name() + " has given up the guest",
                 DatabaseCluster.TIMEOUT_MS,
-                () -> Files.notExists(victim.vmFolder(VM)));
+                () -> Files.notExists(victim.vmDirectory(VM)));
     }
 
     private Member awaitHeir(Member victim, long acknowledged) {

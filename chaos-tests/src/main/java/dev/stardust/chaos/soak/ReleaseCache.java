@@ -1,7 +1,7 @@
 package dev.stardust.chaos.soak;
 
 import dev.stardust.chaos.External;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.file.Files;

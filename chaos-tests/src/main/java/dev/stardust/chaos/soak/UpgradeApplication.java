@@ -3,8 +3,8 @@ package dev.stardust.chaos.soak;
 import static dev.stardust.chaos.ToolException.require;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -7,10 +7,10 @@ import dev.stardust.chaos.net.Network;
 import dev.stardust.cluster.security.Trust;
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.ops.demo.ProcessTable.Found;
-import dev.stardust.ops.launch.TokenFile;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.ProcessTable.Found;
+import dev.stardust.ops.setup.launch.TokenFile;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -37,7 +37,7 @@ final class UpgradeCluster implements AutoCloseable {
     }
 
     Path directory() {
-        return nodes.folder();
+        return nodes.directory();
     }
 
     /** Starts a node that belongs to no cluster yet. */

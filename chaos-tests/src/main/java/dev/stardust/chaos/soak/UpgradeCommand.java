@@ -9,12 +9,12 @@ import dev.stardust.chaos.linux.DaxImage;
 import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
-import dev.stardust.chunk.file.ProcessUser;
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.GuestThread;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.vm.start.TestGuestFile;
+import dev.stardust.chunk.store.file.ProcessUser;
+import dev.stardust.ops.cli.demo.GuestLog;
+import dev.stardust.ops.cli.demo.GuestThread;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
+import dev.stardust.vm.machine.TestGuestFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -97,15 +97,15 @@ final class UpgradeCommand implements Callable<Integer>, Need.Declared {
 
     private Map<String, Version> builtCheckouts() throws IOException {
         Map<String, Version> built = new HashMap<>();
-        for (Path folder : from) {
-            Version version = Version.in(folder);
+        for (Path directory : from) {
+            Version version = Version.in(directory);
             built.put(
                     Version.RELEASED.stream()
                             .filter(version::isAt)
                             .findFirst()
                             .orElseThrow(() -> new ToolException(
                                     ToolException.USAGE,
-                                    "--from " + folder + " must be a checkout of one of " + Version.RELEASED)),
+                                    "--from " + directory + " must be a checkout of one of " + Version.RELEASED)),
                     version);
         }
         return built;
@@ -113,11 +113,11 @@ final class UpgradeCommand implements Callable<Integer>, Need.Declared {
 
     private void testFrom(Version older) throws IOException {
         try (Teardown teardown = new Teardown()) {
-            Path folder = Files.createTempDirectory("stardust-upgrade-");
-            teardown.add(() -> LocalCluster.deleteTree(folder));
+            Path directory = Files.createTempDirectory("stardust-upgrade-");
+            teardown.add(() -> LocalCluster.deleteTree(directory));
 
-            kernel = TestGuestFile.extract(folder).toString();
-            cluster = teardown.add(new UpgradeCluster(Files.createDirectory(folder.resolve("nodes"))));
+            kernel = TestGuestFile.extract(directory).toString();
+            cluster = teardown.add(new UpgradeCluster(Files.createDirectory(directory.resolve("nodes"))));
             if (release.equals(Version.LATEST)) {
                 upgradeRunning(older);
             } else {

@@ -4,8 +4,8 @@ import static dev.stardust.chaos.ToolException.require;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 
 /** A guest that keeps writing to a replicated volume during an upgrade. */
 final class UpgradeWriter {

@@ -1,9 +1,9 @@
 package dev.stardust.chaos.soak;
 
 import dev.stardust.chaos.External;
-import dev.stardust.ops.build.BuildCache;
-import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.ops.launch.Installation;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
+import dev.stardust.ops.setup.launch.Installation;
+import dev.stardust.ops.tools.build.BuildCache;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -48,15 +48,16 @@ public record Version(Path home, String classPath) {
     }
 
     /** The built checkout in a directory. */
-    public static Version in(Path folder) throws IOException {
-        Path classPath = folder.resolve("ops").resolve("target").resolve("classpath");
-        return new Version(folder.toAbsolutePath(), Files.readString(classPath).strip());
+    public static Version in(Path directory) throws IOException {
+        Path classPath = directory.resolve("ops").resolve("target").resolve("classpath");
+        return new Version(
+                directory.toAbsolutePath(), Files.readString(classPath).strip());
     }
 
     /** Returns a release, such as {@link #LATEST}, from the user's cache. The first use builds it, which takes minutes. */
     public static Version released(String release) throws IOException {
         ReleaseCache cache =
-                new ReleaseCache(Installation.home(), BuildCache.folder().resolve("releases"));
+                new ReleaseCache(Installation.home(), BuildCache.directory().resolve("releases"));
         return in(cache.get(COMMITS.get(release)));
     }
 

@@ -22,7 +22,7 @@ import java.util.stream.Stream;
 final class BitFlips {
     private static final int IMAGES = 8;
 
-    private final Path folder;
+    private final Path directory;
     private final Random random;
 
     /** The effect of one flipped bit. */
@@ -35,8 +35,8 @@ final class BitFlips {
     }
 
     /** Creates the store in an empty directory. */
-    BitFlips(Path folder, Random random) throws IOException {
-        this.folder = folder;
+    BitFlips(Path directory, Random random) throws IOException {
+        this.directory = directory;
         this.random = random;
         try (LocalStore store = open()) {
             for (int i = 0; i < IMAGES; i++) {
@@ -51,7 +51,7 @@ final class BitFlips {
     }
 
     private LocalStore open() throws IOException {
-        return StoreLoad.open(folder.resolve("store"), FileOpener.REAL);
+        return StoreLoad.open(directory.resolve("store"), FileOpener.REAL);
     }
 
     /**
@@ -77,13 +77,13 @@ final class BitFlips {
         try {
             return outcome(file + " at " + at + ", bit " + bit);
         } finally {
-            Files.deleteIfExists(folder.resolve("store/chunks/quarantine.json"));
+            Files.deleteIfExists(directory.resolve("store/chunks/quarantine.json"));
             Files.write(file, before);
         }
     }
 
     private List<Path> files() throws IOException {
-        try (Stream<Path> walk = Files.walk(folder.resolve("store"))) {
+        try (Stream<Path> walk = Files.walk(directory.resolve("store"))) {
             return walk.filter(Files::isRegularFile).sorted().toList();
         }
     }
@@ -104,7 +104,7 @@ final class BitFlips {
                 return Outcome.TOLD;
             }
             for (int i = 0; i < IMAGES; i++) {
-                Path out = folder.resolve("out");
+                Path out = directory.resolve("out");
                 store.export(TestImage.name(i), out, Progress.NONE);
                 boolean same = Arrays.equals(TestImage.content(i), Files.readAllBytes(out));
                 Files.delete(out);

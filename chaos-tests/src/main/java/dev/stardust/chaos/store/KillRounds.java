@@ -19,13 +19,13 @@ final class KillRounds {
     private static final int MOST_OPERATIONS = 40;
     private static final int LONGEST_DELAY_MS = 60;
 
-    private final Path folder;
+    private final Path directory;
     private final Random random;
     private final Ledger ledger = new Ledger();
 
-    /** @param folder an empty directory */
-    KillRounds(Path folder, Random random) {
-        this.folder = folder;
+    /** @param directory an empty directory */
+    KillRounds(Path directory, Random random) {
+        this.directory = directory;
         this.random = random;
     }
 
@@ -54,8 +54,8 @@ final class KillRounds {
         } finally {
             External.kill(process);
         }
-        Path work = Files.createDirectories(folder.resolve("work"));
-        return ledger.verify(folder.resolve("store"), work);
+        Path work = Files.createDirectories(directory.resolve("work"));
+        return ledger.verify(directory.resolve("store"), work);
     }
 
     private Process start() throws IOException {
@@ -69,7 +69,7 @@ final class KillRounds {
                 "-cp",
                 System.getProperty("java.class.path"),
                 StoreLoad.class.getName(),
-                folder.resolve("store").toString()));
+                directory.resolve("store").toString()));
         return new ProcessBuilder(command)
                 .redirectError(ProcessBuilder.Redirect.INHERIT)
                 .start();

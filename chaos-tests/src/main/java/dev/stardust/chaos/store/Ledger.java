@@ -78,10 +78,10 @@ final class Ledger {
      * @param work an empty directory
      * @return the problems found
      */
-    List<String> verify(Path folder, Path work) throws IOException {
+    List<String> verify(Path directory, Path work) throws IOException {
         List<String> wrong = new ArrayList<>(failures);
         failures.clear();
-        try (LocalStore store = StoreLoad.open(folder, FileOpener.REAL)) {
+        try (LocalStore store = StoreLoad.open(directory, FileOpener.REAL)) {
             settle(store, wrong);
             verifyContent(store, work, wrong);
             volumes.verify(store, wrong);

@@ -1,7 +1,7 @@
 package dev.stardust.chaos.store;
 
 import dev.stardust.chaos.lab.PowerCutLab;
-import dev.stardust.vm.worker.FileTree;
+import dev.stardust.vm.platform.FileTree;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -16,15 +16,15 @@ final class PowerCuts implements AutoCloseable {
     private static final int MOST_OPERATIONS = 20;
 
     private final PowerCutLab lab;
-    private final Path folder;
+    private final Path directory;
     private final Random random;
     private final Ledger ledger = new Ledger();
 
     /** @param caseName the case that runs the workload */
-    PowerCuts(String caseName, Path folder, Random random) throws IOException {
-        this.folder = folder;
+    PowerCuts(String caseName, Path directory, Random random) throws IOException {
+        this.directory = directory;
         this.random = random;
-        lab = new PowerCutLab(caseName, folder);
+        lab = new PowerCutLab(caseName, directory);
     }
 
     Ledger ledger() {
@@ -35,8 +35,8 @@ final class PowerCuts implements AutoCloseable {
     List<String> round() throws IOException {
         int enough = acknowledged() + 1 + random.nextInt(MOST_OPERATIONS);
         lab.cut(this::read, () -> acknowledged() >= enough);
-        Path copy = Files.createDirectory(folder.resolve("copy"));
-        Path work = Files.createDirectories(folder.resolve("work"));
+        Path copy = Files.createDirectory(directory.resolve("copy"));
+        Path work = Files.createDirectories(directory.resolve("work"));
         try {
             lab.copy("store", copy);
             return ledger.verify(copy.resolve("store"), work);

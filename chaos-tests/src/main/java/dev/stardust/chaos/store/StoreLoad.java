@@ -40,8 +40,8 @@ public final class StoreLoad {
     }
 
     /** Runs forever, and opens segment files through {@code disk}. */
-    public static void run(Path folder, FileOpener disk, PrintStream out) throws IOException, InterruptedException {
-        try (LocalStore store = open(folder, disk)) {
+    public static void run(Path directory, FileOpener disk, PrintStream out) throws IOException, InterruptedException {
+        try (LocalStore store = open(directory, disk)) {
             StoreLoad workload = new StoreLoad(store, out);
             workload.report("open");
             Background.shared().run("collector", workload::collectForEver);
@@ -51,8 +51,8 @@ public final class StoreLoad {
     }
 
     /** Opens a store with small segments. */
-    static LocalStore open(Path folder, FileOpener disk) throws IOException {
-        return LocalStore.over(folder, chunks -> ChunkStore.open(chunks, SEGMENT_BYTES, disk));
+    static LocalStore open(Path directory, FileOpener disk) throws IOException {
+        return LocalStore.over(directory, chunks -> ChunkStore.open(chunks, SEGMENT_BYTES, disk));
     }
 
     private void work() throws IOException {

@@ -2,7 +2,7 @@ package dev.stardust.chaos.store;
 
 import dev.stardust.chaos.Need;
 import dev.stardust.chaos.ToolException;
-import dev.stardust.chaos.lab.TempFolder;
+import dev.stardust.chaos.lab.TempDirectory;
 import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
 import java.io.IOException;
@@ -75,27 +75,28 @@ public final class StoreSoak implements Callable<Integer>, Need.Declared {
                 + " (segments are 2 MiB). After each kill and power cut, all acknowledged data must be intact"
                 + " and removed data must be gone. A garbage collection must reclaim all leaked space, and a"
                 + " scrub must find no damage.");
-        try (TempFolder folder = TempFolder.create(Path.of(System.getProperty("java.io.tmpdir")), "soak-store-")) {
+        try (TempDirectory directory =
+                TempDirectory.create(Path.of(System.getProperty("java.io.tmpdir")), "soak-store-")) {
             Random random = new Random(used);
-            kill(folder.path(), random, report);
-            cut(folder.path(), random, report);
-            flip(folder.path(), random, report);
+            kill(directory.path(), random, report);
+            cut(directory.path(), random, report);
+            flip(directory.path(), random, report);
         }
         report.add(wrong.isEmpty() ? "All checks passed." : "Wrong:\n\n- " + String.join("\n- ", wrong));
         report.write(Report.home());
         return wrong.isEmpty() ? 0 : ToolException.INTERNAL;
     }
 
-    private void kill(Path folder, Random random, Report report) throws IOException, InterruptedException {
-        KillRounds rounds = new KillRounds(Files.createDirectory(folder.resolve("kills")), random);
+    private void kill(Path directory, Random random, Report report) throws IOException, InterruptedException {
+        KillRounds rounds = new KillRounds(Files.createDirectory(directory.resolve("kills")), random);
         for (int round = 1; round <= kills; round++) {
             note("kill " + round, rounds.round());
         }
         report.add(kills + " kills by SIGKILL: " + counts(rounds.ledger()));
     }
 
-    private void cut(Path folder, Random random, Report report) throws IOException {
-        try (PowerCuts rounds = new PowerCuts("store", Files.createDirectory(folder.resolve("cuts")), random)) {
+    private void cut(Path directory, Random random, Report report) throws IOException {
+        try (PowerCuts rounds = new PowerCuts("store", Files.createDirectory(directory.resolve("cuts")), random)) {
             for (int round = 1; round <= cuts; round++) {
                 note("power cut " + round, rounds.round());
             }
@@ -104,8 +105,8 @@ public final class StoreSoak implements Callable<Integer>, Need.Declared {
         }
     }
 
-    private void flip(Path folder, Random random, Report report) throws IOException {
-        BitFlips store = new BitFlips(Files.createDirectory(folder.resolve("flips")), random);
+    private void flip(Path directory, Random random, Report report) throws IOException {
+        BitFlips store = new BitFlips(Files.createDirectory(directory.resolve("flips")), random);
         Map<BitFlips.Outcome, Integer> outcomes = new EnumMap<>(BitFlips.Outcome.class);
         for (int i = 0; i < flips; i++) {
             try {

@@ -1,8 +1,8 @@
 package dev.stardust.chaos.web;
 
-import dev.stardust.chunk.file.Tool;
-import dev.stardust.ops.local.FreePorts;
-import dev.stardust.ops.local.Polling;
+import dev.stardust.chunk.store.file.Tool;
+import dev.stardust.ops.setup.local.FreePorts;
+import dev.stardust.ops.setup.local.Polling;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -71,9 +71,9 @@ class FiguresTest {
     }
 
     @Test
-    void theDiskImageIsTheSameEachTimeAndHalfOfItZero(@TempDir Path folder) throws IOException {
-        Path one = folder.resolve("one");
-        Path two = folder.resolve("two");
+    void theDiskImageIsTheSameEachTimeAndHalfOfItZero(@TempDir Path directory) throws IOException {
+        Path one = directory.resolve("one");
+        Path two = directory.resolve("two");
         GuestSpec.writeDisk(one);
         GuestSpec.writeDisk(two);
         assertEquals(-1, Files.mismatch(one, two));
@@ -95,8 +95,8 @@ class FiguresTest {
     }
 
     @Test
-    void theTestGuestIsOnTheClassPath(@TempDir Path folder) throws IOException {
-        Path kernel = folder.resolve("guest.elf");
+    void theTestGuestIsOnTheClassPath(@TempDir Path directory) throws IOException {
+        Path kernel = directory.resolve("guest.elf");
         GuestSpec.writeKernel(kernel);
         assertEquals(
                 0x464c457f,

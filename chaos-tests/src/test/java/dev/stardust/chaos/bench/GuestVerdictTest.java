@@ -3,7 +3,7 @@ package dev.stardust.chaos.bench;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.ops.demo.GuestLog;
+import dev.stardust.ops.cli.demo.GuestLog;
 import org.junit.jupiter.api.Test;
 
 class GuestVerdictTest {

@@ -2,7 +2,7 @@ package dev.stardust.chaos.fake;
 
 import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
-import dev.stardust.vm.agent.FakeLinuxAgent;
+import dev.stardust.vm.guest.agent.FakeLinuxAgent;
 import java.io.IOException;
 import java.util.List;
 import java.util.Objects;

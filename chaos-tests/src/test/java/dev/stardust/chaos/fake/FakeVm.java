@@ -19,9 +19,9 @@ import dev.stardust.hypervisor.memory.MemoryLayout;
 import dev.stardust.hypervisor.platform.SerialLog;
 import dev.stardust.hypervisor.virtio.blk.BackendWaitException;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
-import dev.stardust.ops.member.FileWork;
-import dev.stardust.vm.agent.FakeLinuxAgent;
+import dev.stardust.ops.api.FileTask;
 import dev.stardust.vm.guest.AgentConnector;
+import dev.stardust.vm.guest.agent.FakeLinuxAgent;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.LinkedHashMap;
@@ -190,7 +190,7 @@ public final class FakeVm implements ExtensibleMachine {
     public CompletionStage<MachineState> saveState() {
         return life.submit("save the state of", () -> {
             life.require(Phase.PAUSED, "is not paused");
-            return new MachineState(FileWork.done(() -> JSON.writeValueAsBytes(state)));
+            return new MachineState(FileTask.done(() -> JSON.writeValueAsBytes(state)));
         });
     }
 
@@ -198,7 +198,7 @@ public final class FakeVm implements ExtensibleMachine {
     public void restoreState(MachineState saved) {
         whilePaused(() -> {
             life.requireNew();
-            state = FileWork.done(() -> JSON.readValue(saved.bytes(), GuestState.class));
+            state = FileTask.done(() -> JSON.readValue(saved.bytes(), GuestState.class));
             life.restored();
         });
     }

@@ -3,7 +3,7 @@ package dev.stardust.chaos.jvm;
 import dev.stardust.chaos.Operator;
 import dev.stardust.chaos.linux.ContainerArchive;
 import dev.stardust.chaos.linux.ContainerRequirements;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;

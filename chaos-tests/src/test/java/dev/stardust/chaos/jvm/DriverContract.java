@@ -7,7 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.Operator;
 import dev.stardust.hypervisor.machine.MachineStatus;
-import dev.stardust.ops.demo.GuestLog;
+import dev.stardust.ops.cli.demo.GuestLog;
 import java.nio.file.Files;
 import java.security.MessageDigest;
 import java.util.HexFormat;
@@ -61,7 +61,7 @@ public record DriverContract(Operator user, String driver, String image) {
         byte[] disk = new byte[1 << 20];
         new Random(81).nextBytes(disk);
         user.out("image import --name contract "
-                + Files.write(user.nodes().folder().resolve("contract.raw"), disk));
+                + Files.write(user.nodes().directory().resolve("contract.raw"), disk));
         try {
             run("-m 32MiB --image contract --args", "fill_mib=2 disk_kibs=256 hb_ms=100");
             user.assertGuestRuns(VM, "node-1");

@@ -10,9 +10,9 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.Operator;
 import dev.stardust.chaos.s3.S3Server;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Kind;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -117,7 +117,7 @@ class JvmBackupTest extends OnThreeHosts {
             fresh.form(Operator.LIMIT_MS);
             Operator there = fresh.operator();
             there.out("cluster restore --yes --from " + url);
-            Picture restored = state(fresh);
+            ClusterState restored = state(fresh);
             assertFalse(restored.all(Kind.SNAPSHOTS).containsKey("ram"));
             restored.all(Kind.SNAPSHOTS)
                     .forEach((name, snapshot) ->
@@ -153,7 +153,7 @@ class JvmBackupTest extends OnThreeHosts {
         assertTrue(warnings.contains("VM db is paused and did not flush"), warnings);
     }
 
-    private static Picture state(JvmCluster of) {
-        return Picture.of(of.registry("node-1").now());
+    private static ClusterState state(JvmCluster of) {
+        return ClusterState.of(of.kvStore("node-1").now());
     }
 }

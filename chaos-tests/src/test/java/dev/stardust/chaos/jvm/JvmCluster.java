@@ -6,25 +6,25 @@ import dev.stardust.chaos.External;
 import dev.stardust.chaos.Operator;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.ShutdownHook;
-import dev.stardust.cluster.registry.Leadership;
-import dev.stardust.cluster.registry.LeaseKeeper;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.RaftRegistry;
-import dev.stardust.cluster.registry.Txn;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.ops.launch.Installation;
-import dev.stardust.ops.local.NetworkRemoval;
-import dev.stardust.ops.member.Settings;
+import dev.stardust.cluster.kv.Leadership;
+import dev.stardust.cluster.kv.LeaseKeeper;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.cluster.kv.RaftKvStore;
+import dev.stardust.cluster.kv.Txn;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import dev.stardust.ops.node.JvmNode;
-import dev.stardust.vm.catalog.ClusterSetting;
-import dev.stardust.vm.start.TestGuestFile;
-import dev.stardust.vm.worker.Breakpoint;
-import dev.stardust.vm.worker.FakeWorkers;
-import dev.stardust.vm.worker.RunningWorker;
-import dev.stardust.vm.worker.WorkerLauncher;
-import dev.stardust.vm.worker.WorkerSettings;
-import dev.stardust.vm.worker.WorkerUse;
+import dev.stardust.ops.setup.config.Settings;
+import dev.stardust.ops.setup.launch.Installation;
+import dev.stardust.ops.setup.local.NetworkRemoval;
+import dev.stardust.vm.machine.TestGuestFile;
+import dev.stardust.vm.state.ClusterSetting;
+import dev.stardust.vm.worker.client.RunningWorker;
+import dev.stardust.vm.worker.client.WorkerLauncher;
+import dev.stardust.vm.worker.client.WorkerSettings;
+import dev.stardust.vm.worker.client.WorkerUse;
+import dev.stardust.vm.worker.protocol.Breakpoint;
+import dev.stardust.vm.worker.server.FakeWorkers;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -52,23 +52,23 @@ public final class JvmCluster extends LocalCluster {
     private final Map<Member, JvmNode> nodes = new ConcurrentHashMap<>();
     private final Map<Member, FakeWorkers> fakes = new ConcurrentHashMap<>();
     private final Set<String> processes = new HashSet<>();
-    private final NodeLog log = new NodeLog(folder().resolve("nodes.log"));
+    private final NodeLog log = new NodeLog(directory().resolve("nodes.log"));
     private final ShutdownHook cleanup = ShutdownHook.add("end-cluster", super::close);
     private boolean realGuests;
 
     /** Creates an empty cluster. */
-    public JvmCluster(Path directory) throws IOException {
-        super(directory);
+    public JvmCluster(Path dir) throws IOException {
+        super(dir);
     }
 
     /** Creates an empty cluster whose nodes get these options. */
-    public JvmCluster(Path directory, List<String> options) throws IOException {
-        super(directory, options);
+    public JvmCluster(Path dir, List<String> options) throws IOException {
+        super(dir, options);
     }
 
     /** Forms a cluster of {@code node-1} to {@code node-SIZE}, with fake guests and the image {@link #LINUX}. */
-    public static JvmCluster start(Path directory, int size) throws Exception {
-        JvmCluster cluster = new JvmCluster(directory);
+    public static JvmCluster start(Path dir, int size) throws Exception {
+        JvmCluster cluster = new JvmCluster(dir);
         try {
             int ports = freePortBase(size);
             for (int n = 1; n <= size; n++) {
@@ -157,12 +157,12 @@ public final class JvmCluster extends LocalCluster {
 
     /** Imports the empty image {@link #LINUX} and a kernel, which only fake guests can boot. */
     public void importLinux() throws Exception {
-        Path kernel = Files.copy(TestGuestFile.extract(folder()), folder().resolve("vmlinux"));
+        Path kernel = Files.copy(TestGuestFile.extract(directory()), directory().resolve("vmlinux"));
         Files.writeString(kernel, "Linux version 6.1.0-fake (test)", StandardOpenOption.APPEND);
         operator().out("kernel import " + kernel);
-        Path root = folder().resolve("app");
+        Path root = directory().resolve("app");
         Files.writeString(Files.createDirectories(root.resolve("etc")).resolve("os-release"), "ID=fake\n");
-        String disk = folder().resolve("app.ext4").toString();
+        String disk = directory().resolve("app.ext4").toString();
         External.run(60, List.of("/sbin/mke2fs", "-q", "-t", "ext4", "-d", root.toString(), disk, "4M"));
         operator().out("image import --boot --init agent --name " + LINUX + " " + disk);
     }
@@ -232,8 +232,8 @@ public final class JvmCluster extends LocalCluster {
     public void electLeader(String name) {
         String id = idOf(name);
         eventually(name + " is the leader", () -> {
-            List<RaftRegistry> peers =
-                    nodes.values().stream().map(JvmNode::registry).toList();
+            List<RaftKvStore> peers =
+                    nodes.values().stream().map(JvmNode::kvStore).toList();
             peers.stream()
                     .filter(peer -> peer.leaderTerm().isPresent())
                     .forEach(leader -> Leadership.transfer(leader, id));
@@ -242,8 +242,8 @@ public final class JvmCluster extends LocalCluster {
     }
 
     /** Returns a node's Raft peer, with which a test can see every change of the cluster state. */
-    public RaftRegistry registry(String name) {
-        return nodes.get(member(name)).registry();
+    public RaftKvStore kvStore(String name) {
+        return nodes.get(member(name)).kvStore();
     }
 
     private String idOf(String name) {
@@ -252,7 +252,7 @@ public final class JvmCluster extends LocalCluster {
 
     private boolean commit(Member at, Op op) {
         return nodes.get(at)
-                .registry()
+                .kvStore()
                 .commit(new Txn(UUID.randomUUID().toString(), List.of(), List.of(op)))
                 .toCompletableFuture()
                 .join()
@@ -280,8 +280,8 @@ public final class JvmCluster extends LocalCluster {
     /** Starts workers from the built jars, because the class archive does not match the test's class path. */
     private static final class InstalledWorkers implements WorkerLauncher {
         @Override
-        public RunningWorker start(WorkerSettings settings, Path folder, WorkerUse use) throws IOException {
-            return WorkerLauncher.processes().start(settings, folder, use);
+        public RunningWorker start(WorkerSettings settings, Path directory, WorkerUse use) throws IOException {
+            return WorkerLauncher.processes().start(settings, directory, use);
         }
 
         @Override

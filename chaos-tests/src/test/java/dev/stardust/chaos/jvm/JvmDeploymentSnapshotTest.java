@@ -10,13 +10,13 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.Operator;
 import dev.stardust.chaos.s3.S3Server;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.RestoreEntry;
-import dev.stardust.vm.disk.BaseExport;
-import dev.stardust.vm.worker.Breakpoint;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.RestoreEntry;
+import dev.stardust.vm.worker.protocol.BaseExport;
+import dev.stardust.vm.worker.protocol.Breakpoint;
 import java.io.BufferedReader;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -51,8 +51,8 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
         assertTrue(user.get("/vms/" + vm).path("env").toString().contains(version), vm);
     }
 
-    private Picture state() {
-        return Picture.of(cluster.registry("node-1").now());
+    private ClusterState state() {
+        return ClusterState.of(cluster.kvStore("node-1").now());
     }
 
     private void deployWithData(String more) throws Exception {
@@ -249,7 +249,7 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
 
     private Cli tokenOf(String name) throws Exception {
         String token = user.out("token create " + name + " --role operator --prefix " + name + " --format {{.token}}");
-        Path file = Files.writeString(cluster.folder().resolve(name), token);
+        Path file = Files.writeString(cluster.directory().resolve(name), token);
         return Cli.of(cluster, user.at()).withVariables(Map.of("STARDUST_TOKEN_FILE", file.toString()));
     }
 

@@ -5,8 +5,8 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.cluster.registry.RaftRegistry;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.cluster.kv.RaftKvStore;
+import dev.stardust.vm.state.ClusterState;
 import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
@@ -69,9 +69,9 @@ class JvmDrainTest extends OnThreeHosts {
                 .ok();
         assertEquals(Collections.nCopies(5, "node-3"), user.get("/vms").findValuesAsText("host"));
         AtomicLong most = new AtomicLong();
-        RaftRegistry registry = cluster.registry("node-1");
-        AutoCloseable watch = registry.watch(events -> {
-            Picture now = Picture.of(registry.now());
+        RaftKvStore kvStore = cluster.kvStore("node-1");
+        AutoCloseable watch = kvStore.watch(events -> {
+            ClusterState now = ClusterState.of(kvStore.now());
             most.accumulateAndGet(
                     now.vms().keySet().stream()
                             .flatMap(vm -> now.goingTo(vm).stream())

@@ -11,12 +11,12 @@ import dev.stardust.chaos.Cli;
 import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.MirrorEntry;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.mirror.CopyPaths;
-import dev.stardust.vm.mirror.DirtyRegionFile;
-import dev.stardust.vm.worker.FileTree;
+import dev.stardust.vm.platform.FileTree;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.MirrorEntry;
+import dev.stardust.vm.worker.mirror.CopyPaths;
+import dev.stardust.vm.worker.mirror.DirtyRegionFile;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.io.UncheckedIOException;
@@ -32,12 +32,12 @@ import org.junit.jupiter.api.Test;
 class JvmMirrorTest extends OnThreeHosts {
     private static final String MOUNT = " -v rows:/data " + JvmCluster.LINUX + " sleep 100000";
 
-    private Picture picture() {
-        return Picture.of(cluster.registry("node-1").now());
+    private ClusterState clusterState() {
+        return ClusterState.of(cluster.kvStore("node-1").now());
     }
 
     private MirrorEntry mirror() {
-        return picture().all(Kind.MIRRORS).get("rows");
+        return clusterState().all(Kind.MIRRORS).get("rows");
     }
 
     private String state() {
@@ -49,9 +49,9 @@ class JvmMirrorTest extends OnThreeHosts {
     }
 
     private Path copyOn(String host) {
-        Picture picture = picture();
-        MirrorEntry.Copy copy = mirror().copyOn(picture.hostNamed(host)).orElseThrow();
-        boolean home = picture.volumes().get("rows").host().equals(copy.host());
+        ClusterState state = clusterState();
+        MirrorEntry.Copy copy = mirror().copyOn(state.hostNamed(host)).orElseThrow();
+        boolean home = state.volumes().get("rows").host().equals(copy.host());
         return cluster.member(host).data().resolve("volumes").resolve(home ? "rows" : ".standby-" + copy.id());
     }
 
@@ -213,9 +213,9 @@ class JvmMirrorTest extends OnThreeHosts {
         cluster.startNode("node-3");
         cluster.startNode("node-2");
         // A node starts unfenced, and the VMs of an unfenced host must not fail over.
-        eventually(
-                "node-2 is fenced",
-                () -> picture().find(Kind.FENCED, picture().hostNamed("node-2")).orElse(false));
+        eventually("node-2 is fenced", () -> clusterState()
+                .find(Kind.FENCED, clusterState().hostNamed("node-2"))
+                .orElse(false));
 
         cluster.loseHost("node-2");
 
@@ -307,7 +307,7 @@ class JvmMirrorTest extends OnThreeHosts {
         user.out("start db");
         user.type("volume update rows --durability local").refused(4, "Stop that VM first");
         user.settle();
-        assertEquals(1, picture().volumes().get("rows").minCopies());
+        assertEquals(1, clusterState().volumes().get("rows").minCopies());
         user.out("stop db");
         user.out("volume update rows --durability local");
         assertEquals("single", state());
@@ -406,7 +406,7 @@ class JvmMirrorTest extends OnThreeHosts {
     void theSocketOfAKilledWorkerDoesNotPreventTheNextStart() throws Exception {
         runOn("node-2", "");
         Path socket =
-                CopyPaths.in(copyOn("node-2")).socket(cluster.member("node-2").vmFolder("db"));
+                CopyPaths.in(copyOn("node-2")).socket(cluster.member("node-2").vmDirectory("db"));
         assertTrue(Files.exists(socket));
         user.out("stop db");
         eventually("the worker has closed the volume", () -> Files.notExists(socket));

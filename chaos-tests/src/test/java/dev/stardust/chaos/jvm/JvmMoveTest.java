@@ -7,13 +7,13 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.Operator;
+import dev.stardust.cluster.kv.RaftKvStore;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.registry.RaftRegistry;
 import dev.stardust.migration.worker.MigrationOps;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.layout.DataLayout;
-import dev.stardust.vm.worker.Breakpoint;
+import dev.stardust.vm.platform.DataLayout;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.worker.protocol.Breakpoint;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -59,13 +59,13 @@ class JvmMoveTest extends OnThreeHosts {
     }
 
     private void loseLeaderDuringFirstMigration(Callable<?> request) throws Exception {
-        RaftRegistry leader = cluster.registry("node-2");
+        RaftKvStore leader = cluster.kvStore("node-2");
         CompletableFuture<Void> migrating = new CompletableFuture<>();
         leader.watch(Kind.MIGRATIONS.key(""), event -> migrating.complete(null));
         request.call();
         migrating.get(Operator.LIMIT_MS, TimeUnit.MILLISECONDS);
         cluster.loseHost("node-2");
-        Picture last = Picture.of(leader.now());
+        ClusterState last = ClusterState.of(leader.now());
         assertTrue(
                 GROUP.stream()
                         .anyMatch(vm -> last.isOn(vm, last.hostNamed("node-3"))
@@ -80,7 +80,7 @@ class JvmMoveTest extends OnThreeHosts {
             assertEquals(vm + "\n", shell(vm, "cat /note"));
         }
         eventually("the volume has moved, and no move is pending", () -> {
-            Picture now = Picture.of(cluster.registry("node-1").now());
+            ClusterState now = ClusterState.of(cluster.kvStore("node-1").now());
             return !now.volumes().get("data").isOn(now.hostNamed("node-3"))
                     && now.all(Kind.PENDING_MOVES).isEmpty();
         });
@@ -108,16 +108,18 @@ class JvmMoveTest extends OnThreeHosts {
         // The leader reserves the target, and then waits for a garbage collection in a guest that is still booting.
         String solo = "name: solo, cmdline: boot_ms=300000, gc: {before: [migration]}, " + PREFERS_HOME;
         user.with("deploy --detach", "name: solo\nvms: [{" + VM + solo + "}]").ok();
-        eventually("solo is placed", () -> picture().placements().containsKey("solo"));
+        eventually("solo is placed", () -> clusterState().placements().containsKey("solo"));
         user.settle();
         Future<Cli.Answer> migration = inBackground(() -> user.type("migrate solo --to node-1"));
-        eventually("the target is reserved", () -> picture().goingTo("solo").isPresent());
+        eventually(
+                "the target is reserved", () -> clusterState().goingTo("solo").isPresent());
 
         cluster.loseHost("node-2");
 
         migration.get().refused(ErrorCode.TIMEOUT.exitCode(), "the leader node-2 went down or restarted");
         eventually(
-                "the reservation is released", () -> picture().goingTo("solo").isEmpty());
+                "the reservation is released",
+                () -> clusterState().goingTo("solo").isEmpty());
         assertEquals("node-3", user.of("solo", "host"));
     }
 
@@ -134,7 +136,9 @@ class JvmMoveTest extends OnThreeHosts {
             eventually("the target has created the volume", beforeCommit::isReached);
             cluster.loseHost("node-2");
         }
-        eventually("the migration has failed", () -> picture().goingTo("writer").isEmpty());
+        eventually(
+                "the migration has failed",
+                () -> clusterState().goingTo("writer").isEmpty());
         assertRestartDeletesVolume("node-2");
 
         try (Breakpoint afterCommit = cluster.breakAt("node-2", MigrationOps.RECEIVE_SETTLE)) {
@@ -164,8 +168,8 @@ class JvmMoveTest extends OnThreeHosts {
         eventually(host + " has deleted its copy of the volume", () -> Files.notExists(copy));
     }
 
-    private Picture picture() {
-        return Picture.of(cluster.registry("node-1").now());
+    private ClusterState clusterState() {
+        return ClusterState.of(cluster.kvStore("node-1").now());
     }
 
     @Test

@@ -6,10 +6,10 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.External;
-import dev.stardust.vm.catalog.ImageEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.start.TestGuestFile;
+import dev.stardust.vm.machine.TestGuestFile;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.ImageEntry;
+import dev.stardust.vm.state.Kind;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -39,7 +39,7 @@ class JvmServiceTest extends OnThreeHosts {
     @Test
     void aGuestWithoutTheAgentIsStoppedThroughItsPowerButton() throws Exception {
         String file = "name: own\nvms: [{name: os, memory: 32MiB, args: 'rate_mibs=0 power_button=1', kernel: %s}]";
-        user.with("deploy", file.formatted(TestGuestFile.extract(cluster.folder())))
+        user.with("deploy", file.formatted(TestGuestFile.extract(cluster.directory())))
                 .ok();
 
         user.out("restart os");
@@ -137,9 +137,9 @@ class JvmServiceTest extends OnThreeHosts {
     }
 
     private String importRelease(String version) throws Exception {
-        Path root = Files.createDirectories(cluster.folder().resolve("release/etc"));
+        Path root = Files.createDirectories(cluster.directory().resolve("release/etc"));
         Files.writeString(root.resolve("os-release"), "ID=fake" + version + "\n");
-        String disk = cluster.folder().resolve(version + ".ext4").toString();
+        String disk = cluster.directory().resolve(version + ".ext4").toString();
         External.run(
                 60,
                 List.of(
@@ -152,7 +152,7 @@ class JvmServiceTest extends OnThreeHosts {
                         disk,
                         "4M"));
         user.out("image import --boot --init agent --name next " + disk);
-        Picture now = Picture.of(cluster.registry("node-1").now());
+        ClusterState now = ClusterState.of(cluster.kvStore("node-1").now());
         ImageEntry image = now.require(Kind.IMAGES, "image", "next");
         user.out("tag --force next release");
         user.out("image rm next");
@@ -160,7 +160,7 @@ class JvmServiceTest extends OnThreeHosts {
     }
 
     private String imageOf(String vm) {
-        return Picture.of(cluster.registry("node-1").now())
+        return ClusterState.of(cluster.kvStore("node-1").now())
                 .vms()
                 .get(vm)
                 .spec()
@@ -250,7 +250,7 @@ class JvmServiceTest extends OnThreeHosts {
         user.out("wait yearly");
         assertEquals("ran\n", user.out("logs yearly"));
         user.out("deployment stop app");
-        assertTrue(Picture.of(cluster.registry("node-1").now())
+        assertTrue(ClusterState.of(cluster.kvStore("node-1").now())
                 .all(Kind.SCHEDULES)
                 .get("app")
                 .suspended());

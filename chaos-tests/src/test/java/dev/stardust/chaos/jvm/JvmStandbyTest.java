@@ -6,8 +6,8 @@ import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Kind;
 import java.util.List;
 import java.util.concurrent.Future;
 import java.util.regex.Matcher;
@@ -39,9 +39,9 @@ class JvmStandbyTest extends OnThreeHosts {
     }
 
     private List<String> copies() {
-        Picture picture = Picture.of(cluster.registry("node-1").now());
-        return picture.all(Kind.MIRRORS).get("rows").copies().stream()
-                .map(copy -> picture.hostName(copy.host()) + (copy.inSync() ? "" : " behind"))
+        ClusterState state = ClusterState.of(cluster.kvStore("node-1").now());
+        return state.all(Kind.MIRRORS).get("rows").copies().stream()
+                .map(copy -> state.hostName(copy.host()) + (copy.inSync() ? "" : " behind"))
                 .sorted()
                 .toList();
     }

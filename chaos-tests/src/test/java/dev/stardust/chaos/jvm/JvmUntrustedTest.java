@@ -9,7 +9,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chaos.Operator;
 import dev.stardust.hypervisor.sandbox.Landlock;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -88,7 +88,7 @@ class JvmUntrustedTest {
     @Test
     void anUnsignedImageGetsOnlyChunksThatItsRepositoryHasSupplied() throws Exception {
         String kernel = user.get("/kernels").path(0).path("name").asText();
-        Path disk = cluster.folder().resolve("app.ext4");
+        Path disk = cluster.directory().resolve("app.ext4");
         user.out("image import --boot --init agent --kernel " + kernel + " --name private " + disk);
         user.out("image push --name plain private " + served);
         user.out("image push --name signed" + sign + " private " + served);

@@ -111,7 +111,7 @@ class JvmVolumeTest extends OnThreeHosts {
         String file = "services: {db: {image: " + JvmCluster.LINUX
                 + ", pull_policy: never, mem_limit: 32m, network_mode: none,"
                 + " command: sleep 9999, stop_grace_period: 0s, env_file: db.env}}";
-        Path variables = Files.writeString(cluster.folder().resolve("db.env"), "PASSWORD=one");
+        Path variables = Files.writeString(cluster.directory().resolve("db.env"), "PASSWORD=one");
         user.with("deploy --name shop", file).ok();
         user.out("deployment clone shop pr");
         user.out("deployment rm --force shop@1");

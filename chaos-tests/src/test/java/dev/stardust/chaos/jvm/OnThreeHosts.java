@@ -2,7 +2,7 @@ package dev.stardust.chaos.jvm;
 
 import dev.stardust.chaos.Operator;
 import dev.stardust.cluster.background.Background;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.nio.file.Path;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Future;

@@ -17,19 +17,20 @@ class ConsoleProcessTest {
     private static final Duration LONG = Duration.ofMinutes(5);
 
     @TempDir
-    Path folder;
+    Path directory;
 
     private final LabConsole console = new LabConsole(List.of("one"));
 
-    private String run(String script, Duration limit, ProcessWatchdog care) throws IOException {
-        return ConsoleProcess.run(List.of("sh", "-c", script), console, folder.resolve("log"), limit, care);
+    private String run(String script, Duration limit, ProcessWatchdog policies) throws IOException {
+        return ConsoleProcess.run(List.of("sh", "-c", script), console, directory.resolve("log"), limit, policies);
     }
 
     @Test
     void verdictsComeFromTheConsoleNotFromTheExitCode() throws IOException {
         assertEquals("the process exited with code 0", run("echo case one FAILED 1 ms: bad", LONG, took -> false));
         assertFalse(console.verdicts("").get(0).ok());
-        assertTrue(Files.readString(folder.resolve("log")).matches(" +[0-9]+\\.[0-9]{3} case one FAILED 1 ms: bad\n"));
+        assertTrue(
+                Files.readString(directory.resolve("log")).matches(" +[0-9]+\\.[0-9]{3} case one FAILED 1 ms: bad\n"));
     }
 
     @Test
@@ -62,7 +63,7 @@ class ConsoleProcessTest {
                         return "why?\n";
                     }
                 });
-        assertTrue(Files.readString(folder.resolve("log")).contains(" asked why?\n"));
+        assertTrue(Files.readString(directory.resolve("log")).contains(" asked why?\n"));
     }
 
     @Test
@@ -84,7 +85,7 @@ class ConsoleProcessTest {
 
     @Test
     void processDiesWithItsParentJvm() throws IOException, InterruptedException {
-        Path pidFile = folder.resolve("pid");
+        Path pidFile = directory.resolve("pid");
         Process jvm = new ProcessBuilder(
                         Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                         "-cp",

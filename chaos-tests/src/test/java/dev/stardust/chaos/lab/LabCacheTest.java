@@ -14,26 +14,26 @@ import org.junit.jupiter.api.io.TempDir;
 
 class LabCacheTest {
     @TempDir
-    Path folder;
+    Path directory;
 
     private LabCache cache() {
-        return new LabCache(folder.resolve("cache"));
+        return new LabCache(directory.resolve("cache"));
     }
 
     private List<String> entries() throws IOException {
-        try (Stream<Path> list = Files.list(folder.resolve("cache"))) {
+        try (Stream<Path> list = Files.list(directory.resolve("cache"))) {
             return list.map(f -> f.getFileName().toString()).toList();
         }
     }
 
-    private static void makeFolder(Path path) throws IOException {
+    private static void makeDirectory(Path path) throws IOException {
         Files.createDirectory(path);
         Files.writeString(path.resolve("content"), "made");
     }
 
     @Test
     void entryIsCreatedOnce() throws IOException {
-        Path entry = cache().get("a", LabCacheTest::makeFolder);
+        Path entry = cache().get("a", LabCacheTest::makeDirectory);
         assertEquals(entry, cache().get("a", path -> {
             throw new IOException("made again");
         }));
@@ -44,7 +44,7 @@ class LabCacheTest {
     @Test
     void aFailureLeavesNothing() throws IOException {
         assertThrows(IOException.class, () -> cache().get("a", path -> {
-            makeFolder(path);
+            makeDirectory(path);
             throw new IOException("half done");
         }));
         assertEquals(List.of(), entries());
@@ -53,8 +53,8 @@ class LabCacheTest {
     @Test
     void concurrentCreatorUsesTheFirstEntry() throws IOException {
         Path entry = cache().get("a", path -> {
-            makeFolder(path);
-            Path other = cache().get("a", LabCacheTest::makeFolder);
+            makeDirectory(path);
+            Path other = cache().get("a", LabCacheTest::makeDirectory);
             Files.writeString(other.resolve("content"), "by the other");
         });
         assertEquals("by the other", Files.readString(entry.resolve("content")));
@@ -63,8 +63,8 @@ class LabCacheTest {
 
     @Test
     void digestCoversTextsFileNamesAndContents() throws IOException {
-        Path a = Files.writeString(folder.resolve("x"), "1");
-        Path b = Files.writeString(Files.createDirectory(folder.resolve("d")).resolve("x"), "2");
+        Path a = Files.writeString(directory.resolve("x"), "1");
+        Path b = Files.writeString(Files.createDirectory(directory.resolve("d")).resolve("x"), "2");
         String digest = LabCache.digest(List.of("t"), List.of(a));
         assertEquals(digest, LabCache.digest(List.of("t"), List.of(a)));
         assertNotEquals(digest, LabCache.digest(List.of("t"), List.of(b)));

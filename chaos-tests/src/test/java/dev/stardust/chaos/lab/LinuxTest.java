@@ -26,7 +26,7 @@ import org.junit.jupiter.api.TestFactory;
  */
 @Tag("linux")
 class LinuxTest {
-    private static final Path FOLDER = Path.of("target", "lab").toAbsolutePath();
+    private static final Path DIRECTORY = Path.of("target", "lab").toAbsolutePath();
 
     /** A lab with one CPU keeps one processor busy. */
     private static final int LABS_AT_A_TIME = 2;
@@ -48,8 +48,8 @@ class LinuxTest {
 
     @BeforeAll
     static void start() throws IOException {
-        run = new LinuxRun(LinuxMode.fromEnvironment(), FOLDER);
-        System.out.println("LinuxTest: guests run in " + run.place() + ", consoles are kept in " + FOLDER);
+        run = new LinuxRun(LinuxMode.fromEnvironment(), DIRECTORY);
+        System.out.println("LinuxTest: guests run in " + run.place() + ", consoles are kept in " + DIRECTORY);
         if (!ONLY.isEmpty()) {
             System.out.println("LinuxTest: only " + ONLY + ", as STARDUST_LINUX_CASES says");
         }

@@ -13,10 +13,10 @@ import org.junit.jupiter.api.io.TempDir;
 
 class LogLinesTest {
     @TempDir
-    Path folder;
+    Path directory;
 
     private LogLines lines(long limitMs) {
-        return new LogLines(folder.resolve("log"), System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(limitMs));
+        return new LogLines(directory.resolve("log"), System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(limitMs));
     }
 
     @Test
@@ -26,7 +26,7 @@ class LogLinesTest {
 
     @Test
     void aLineCountsOnceItIsWhole() throws IOException {
-        Files.writeString(folder.resolve("log"), "beat 1 at 5\r\nbeat 2");
+        Files.writeString(directory.resolve("log"), "beat 1 at 5\r\nbeat 2");
         assertEquals(List.of("beat 1 at 5"), lines(0).lines());
         assertEquals("beat 1 at 5", lines(1_000).await("beat 1 "));
         assertThrows(CaseFailure.class, () -> lines(50).await("beat 2"));

@@ -2,7 +2,7 @@ package dev.stardust.chaos.linux;
 
 import dev.stardust.chaos.External;
 import dev.stardust.chunk.manifest.Sha256;
-import dev.stardust.ops.build.BuildCache;
+import dev.stardust.ops.tools.build.BuildCache;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -24,7 +24,7 @@ final class BuiltImages {
             }
         }
         String recipe = Sha256.of(scripts.toString()).substring(0, 8);
-        Path file = Files.createDirectories(BuildCache.folder().resolve("systems-" + recipe))
+        Path file = Files.createDirectories(BuildCache.directory().resolve("systems-" + recipe))
                 .resolve(name);
         if (!Files.exists(file)) {
             Path unfinished = file.resolveSibling(name + ".new");

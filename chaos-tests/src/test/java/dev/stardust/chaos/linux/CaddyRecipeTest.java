@@ -5,7 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.Operator;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -29,18 +29,18 @@ class CaddyRecipeTest {
         try (NetworkHosts hosts = new NetworkHosts(9)) {
             Operator user = hosts.start();
             Cli cli = Cli.of(user.nodes(), user.at());
-            Path folder = user.nodes().folder();
+            Path directory = user.nodes().directory();
             SmallKernel.buildBusybox(cli);
-            DebianServers.load(cli, folder);
+            DebianServers.load(cli, directory);
             cli.runLong(
                             "deploy",
                             "--wait",
-                            Files.writeString(folder.resolve("compose.yaml"), "name: shop\n" + recipe)
+                            Files.writeString(directory.resolve("compose.yaml"), "name: shop\n" + recipe)
                                     .toString())
                     .ok();
             String root = "/data/caddy/pki/authorities/local/root.crt";
             Path authority = Files.writeString(
-                    folder.resolve("root.crt"),
+                    directory.resolve("root.crt"),
                     user.shell("shop-proxy", "until [ -s " + root + " ]; do sleep 1; done; cat " + root));
             assertServed(user, authority);
 

@@ -1,7 +1,7 @@
 package dev.stardust.chaos.linux;
 
-import dev.stardust.vm.agent.Execution;
-import dev.stardust.vm.agent.OutputListener;
+import dev.stardust.vm.guest.agent.Execution;
+import dev.stardust.vm.guest.agent.OutputListener;
 import java.io.ByteArrayOutputStream;
 import java.nio.charset.StandardCharsets;
 

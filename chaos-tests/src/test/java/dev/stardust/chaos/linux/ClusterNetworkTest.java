@@ -8,8 +8,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.Operator;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -223,7 +223,7 @@ class ClusterNetworkTest {
                     .filter(process -> process.info()
                             .commandLine()
                             .orElse("")
-                            .contains("stardust-shim " + hosts.member("node-3").vmFolder("client")))
+                            .contains("stardust-shim " + hosts.member("node-3").vmDirectory("client")))
                     .flatMap(ProcessHandle::descendants)
                     .filter(process -> process.info().commandLine().orElse("").endsWith("-e cat"))
                     .findFirst()

@@ -7,7 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.Operator;
 import dev.stardust.chaos.bench.ShopImages;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -43,7 +43,7 @@ class ComposeShopTest {
             user = hosts.start();
             SmallKernel.buildBusybox(cli());
             user.out("cluster set rebalance off");
-            ShopImages.serve(images, user.nodes().folder(), registry -> hosts.serveOn("node-1", registry));
+            ShopImages.serve(images, user.nodes().directory(), registry -> hosts.serveOn("node-1", registry));
             setPassword("first password");
             deploy(runtime, "Hello");
             assertTakesOrders("the deploy");
@@ -112,7 +112,7 @@ class ComposeShopTest {
                         "secret",
                         "set",
                         "shop-db-password",
-                        Files.writeString(user.nodes().folder().resolve("password"), password)
+                        Files.writeString(user.nodes().directory().resolve("password"), password)
                                 .toString())
                 .ok()
                 .out();

@@ -363,7 +363,7 @@ class ComposeTest {
         Files.writeString(
                 directory.resolve("storage.conf"),
                 "[storage]\ndriver = \"vfs\"\nrunroot = \"%s/run\"\ngraphroot = \"%1$s/graph\"\n"
-                        .formatted(user.nodes().folder()));
+                        .formatted(user.nodes().directory()));
         String project =
                 "name: built\nservices: {app: {build: {args: {WORD: %s}}, stop_grace_period: 1s, volumes: ['./out:/out']}}";
         write(project.formatted("one"));
@@ -406,7 +406,7 @@ class ComposeTest {
     private void begin(NetworkHosts hosts) throws Exception {
         user = hosts.user();
         cli = Cli.of(user.nodes(), user.at());
-        directory = Files.createTempDirectory(user.nodes().folder(), "project");
+        directory = Files.createTempDirectory(user.nodes().directory(), "project");
         loadStore("seed");
     }
 

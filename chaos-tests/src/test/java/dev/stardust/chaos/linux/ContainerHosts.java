@@ -8,8 +8,8 @@ import dev.stardust.chaos.External;
 import dev.stardust.chaos.Operator;
 import dev.stardust.chaos.everyday.Shell;
 import dev.stardust.chaos.net.Network;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.launch.Installation;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.setup.launch.Installation;
 import dev.stardust.vm.network.NetworkSettings;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -68,7 +68,7 @@ final class ContainerHosts implements AutoCloseable {
     }
 
     Path files() {
-        return nodes.folder().resolve("files");
+        return nodes.directory().resolve("files");
     }
 
     Shell shell() {
@@ -89,7 +89,7 @@ final class ContainerHosts implements AutoCloseable {
 
     /** Waits until no loop device has a file of these nodes, and no cgroup belongs to that container. */
     void awaitReleased(String container) {
-        String script = "grep -ls " + nodes.folder()
+        String script = "grep -ls " + nodes.directory()
                 + " /sys/block/loop*/loop/backing_file; find /sys/fs/cgroup -name 'stardust-*-" + container
                 + ".*' 2>/dev/null; true";
         eventually("the loop devices and cgroups are gone", () -> External.run(60, List.of("sh", "-c", script))
@@ -106,7 +106,7 @@ final class ContainerHosts implements AutoCloseable {
                         bridges.contains(NetworkSettings.DEFAULT_BRIDGE), "a NAT bridge was not removed: " + bridges);
             }
         } finally {
-            LocalCluster.deleteTree(nodes.folder());
+            LocalCluster.deleteTree(nodes.directory());
         }
     }
 }

@@ -13,7 +13,7 @@ import dev.stardust.chaos.Operator;
 import dev.stardust.chaos.everyday.Expected;
 import dev.stardust.chaos.everyday.Row;
 import dev.stardust.chunk.volume.DiskUsage;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.math.BigInteger;
 import java.net.Socket;
@@ -212,11 +212,11 @@ class ContainersTest {
     }
 
     @Test
-    void imageWithTheHabitsOfOfficialImagesWorks(@TempDir Path folder) throws Exception {
+    void imageWithTheHabitsOfOfficialImagesWorks(@TempDir Path directory) throws Exception {
         String hard = External.run(60, List.of("sh", "-c", "ulimit -H -n")).strip();
         long openFiles = Math.min(1 << 20, Long.parseLong(hard));
-        OrdinaryImage.assertWorks(user, folder, "--runtime container", openFiles, () -> {
-            try (SshUser ssh = new SshUser(folder, Cli.of(user.nodes(), user.at()))) {
+        OrdinaryImage.assertWorks(user, directory, "--runtime container", openFiles, () -> {
+            try (SshUser ssh = new SshUser(directory, Cli.of(user.nodes(), user.at()))) {
                 String copy = "scp config ann@ordinary.stardust:/data/";
                 assertEquals(new Cli.Answer(0, "", ""), ssh.run(copy));
                 assertEquals("ann\n", user.shell(OrdinaryImage.NAME, "busybox stat -c %U /data/config"));
@@ -225,14 +225,14 @@ class ContainersTest {
     }
 
     @Test
-    void hardLinksSurviveAChangeOfTheHostsKernel(@TempDir Path folder) throws Exception {
-        user.out("image import " + HardLinks.image(folder));
+    void hardLinksSurviveAChangeOfTheHostsKernel(@TempDir Path directory) throws Exception {
+        user.out("image import " + HardLinks.image(directory));
         try {
             user.out(RUN + "-d --net none --name " + HardLinks.NAME + " " + HardLinks.NAME);
             HardLinks.changeOnFirstKernel(user);
-            restartWithHandlesOfAnotherKernel(folder, 2);
+            restartWithHandlesOfAnotherKernel(directory, 2);
             HardLinks.assertKeptOnSecondKernel(user);
-            restartWithHandlesOfAnotherKernel(folder, 3);
+            restartWithHandlesOfAnotherKernel(directory, 3);
             HardLinks.assertKeptOnFirstKernelAgain(user);
         } finally {
             removeContainers();
@@ -241,8 +241,8 @@ class ContainersTest {
     }
 
     /** A test cannot change the host's kernel, so it rewrites the root disk through the shim's mount. */
-    private static void restartWithHandlesOfAnotherKernel(Path folder, int changedFiles) throws Exception {
-        String tool = folder.resolve("set-origin").toString();
+    private static void restartWithHandlesOfAnotherKernel(Path directory, int changedFiles) throws Exception {
+        String tool = directory.resolve("set-origin").toString();
         External.run(120, List.of("gcc", "-o", tool, "src/test/c/set-origin.c"));
         long shim = hosts.processes("node-1", HardLinks.NAME).get(0).pid();
         Path disk = Path.of("/proc/" + shim + "/root/run/disk");

@@ -13,8 +13,8 @@ import dev.stardust.chaos.Operator;
 import dev.stardust.chaos.browser.Browser;
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -86,7 +86,7 @@ class DashboardTest {
     @Order(0)
     void convertsAComposeFileInJsonAndShowsTheWarningsOfTheCluster() throws Exception {
         admin.out("image import --name pasted "
-                + ContainerArchive.write(cluster.nodes().folder().resolve("pasted.tar"), "{}"));
+                + ContainerArchive.write(cluster.nodes().directory().resolve("pasted.tar"), "{}"));
         user.go("deploy");
         page.fill(
                 "textarea",
@@ -107,7 +107,7 @@ class DashboardTest {
     void containerIsNotOfferedALiveMigration() throws Exception {
         ContainerRequirements.assumeContainers();
         admin.out("image import --name tiny "
-                + ContainerArchive.write(cluster.nodes().folder().resolve("tiny.tar"), "{}"));
+                + ContainerArchive.write(cluster.nodes().directory().resolve("tiny.tar"), "{}"));
         try {
             admin.out("run -d --name crate --memory 64MiB --runtime container tiny sleep 1d");
             page.await(tile("crate"), "64 MiB");
@@ -244,7 +244,7 @@ class DashboardTest {
     private void assertMarkupStaysText() throws Exception {
         admin.cli().run("snapshot", "create", "app-web-1", "--message", MARKUP).ok();
         Path file = Files.writeString(
-                cluster.nodes().folder().resolve(MARKUP + ".yaml"), FILE.replace("count: 2", "count: 1"));
+                cluster.nodes().directory().resolve(MARKUP + ".yaml"), FILE.replace("count: 2", "count: 1"));
         admin.cli().run("deploy", file.toString()).ok();
         for (String view : List.of(
                 "vms/app-shell",

@@ -3,8 +3,8 @@ package dev.stardust.chaos.linux;
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.External;
 import dev.stardust.chunk.manifest.Sha256;
-import dev.stardust.ops.build.BuildCache;
-import dev.stardust.vm.worker.FileTree;
+import dev.stardust.ops.tools.build.BuildCache;
+import dev.stardust.vm.platform.FileTree;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -16,8 +16,8 @@ final class DebianServers {
     private DebianServers() {}
 
     /** Loads it as the image wordpress. */
-    static void load(Cli cli, Path folder) throws Exception {
-        Path cached = BuildCache.folder()
+    static void load(Cli cli, Path directory) throws Exception {
+        Path cached = BuildCache.directory()
                 .resolve("wordpress-"
                         + Sha256.of(Files.readString(Path.of(SCRIPT))).substring(0, 8));
         if (!Files.exists(cached.resolve("layer.tar"))) {
@@ -25,7 +25,7 @@ final class DebianServers {
             External.run(1800, List.of("bash", SCRIPT, cached.toString()));
         }
         Path archive = ContainerArchive.write(
-                folder.resolve("wordpress.tar"),
+                directory.resolve("wordpress.tar"),
                 "{\"Env\": [\"PATH=/usr/bin\"]}",
                 List.of(Files.readAllBytes(cached.resolve("layer.tar"))));
         cli.runLong("load", "-i", archive.toString()).ok();

@@ -8,9 +8,9 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.Operator;
 import dev.stardust.chunk.volume.Headroom;
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.GuestLog;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -40,7 +40,7 @@ class DiskFullTest {
     private static final long LEFT_BYTES = 4 << 20;
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
-    static Path folder;
+    static Path directory;
 
     private static Path disk;
     private static Path ballast;
@@ -52,7 +52,7 @@ class DiskFullTest {
     @BeforeAll
     static void startNodes() throws Exception {
         assertEquals("root", System.getProperty("user.name"), "this test mounts a small tmpfs: run it as root");
-        nodes = new LocalCluster(folder);
+        nodes = new LocalCluster(directory);
         int ports = LocalCluster.freePortBase(2);
         other = nodes.add(1, ports);
         small = nodes.add(2, ports);
@@ -162,7 +162,7 @@ class DiskFullTest {
 
     @Test
     void vmWaitingForSpaceCanBeRemovedOrMigrated() throws Exception {
-        Path image = folder.resolve("empty.raw");
+        Path image = directory.resolve("empty.raw");
         try (RandomAccessFile file = new RandomAccessFile(image.toFile(), "rw")) {
             file.setLength(64 << 20);
         }

@@ -7,9 +7,9 @@ import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.Markers;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chunk.manifest.Sha256;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.ops.local.LocalNode;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
+import dev.stardust.ops.setup.local.LocalNode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -35,7 +35,7 @@ class EncryptedClusterTest {
 
     private final int ports = LocalCluster.freePortBase(2);
     private final Teardown teardown = new Teardown();
-    private Path folder;
+    private Path directory;
     private Markers markers;
     private LocalCluster nodes;
     private Member first;
@@ -44,21 +44,21 @@ class EncryptedClusterTest {
 
     @BeforeAll
     void start() throws Exception {
-        folder = Files.createTempDirectory("stardust-crypt-");
-        markers = new Markers(folder);
+        directory = Files.createTempDirectory("stardust-crypt-");
+        markers = new Markers(directory);
         Files.writeString(
-                folder.resolve("master"),
+                directory.resolve("master"),
                 markers.text("master key", UUID.randomUUID().toString()));
         nodes = new LocalCluster(
-                folder,
+                directory,
                 List.of(
                         "--master-key-file",
-                        folder + "/master",
+                        directory + "/master",
                         "--downtime-limit-ms",
                         "8000",
                         "--lazy-from-mib",
                         "1"));
-        teardown.add(() -> LocalCluster.deleteTree(folder));
+        teardown.add(() -> LocalCluster.deleteTree(directory));
         teardown.add(nodes);
         first = nodes.add("node-1", "127.0.0.1", ports, PortableNodes::emulating);
         nodes.form(LIMIT_MS);
@@ -91,7 +91,7 @@ class EncryptedClusterTest {
         cli("exec " + vm + " sysctl -w vm.drop_caches=3").ok();
         for (String path : paths) {
             assertEquals(
-                    Sha256.of(folder.resolve(Path.of(path).getFileName())) + "  " + path,
+                    Sha256.of(directory.resolve(Path.of(path).getFileName())) + "  " + path,
                     cli("exec " + vm + " sha256sum " + path).ok().out().strip());
         }
     }
@@ -132,10 +132,10 @@ class EncryptedClusterTest {
 
         cli("cluster set dedup on").ok();
         cli("cluster encrypt").refused(6, "export-key");
-        cli("cluster export-key " + folder + "/recovery").ok();
+        cli("cluster export-key " + directory + "/recovery").ok();
         markers.text(
                 "cluster key",
-                Files.readString(folder.resolve("recovery")).strip().split(" ", -1)[2]);
+                Files.readString(directory.resolve("recovery")).strip().split(" ", -1)[2]);
         assertEquals(
                 "encrypted", cli("cluster encrypt -o json").json().path("state").asText());
         assertNoMarkers();
@@ -179,9 +179,9 @@ class EncryptedClusterTest {
         cli("exec b rm /later").ok();
         cli("snapshot restore b b-1").ok();
         assertReads("b", "/later");
-        cli("pack b -o " + folder + "/b.smolmachine").ok();
+        cli("pack b -o " + directory + "/b.smolmachine").ok();
         cli("rm -f b").ok();
-        cli("run -d --name packed " + folder + "/b.smolmachine").ok();
+        cli("run -d --name packed " + directory + "/b.smolmachine").ok();
         assertReads("packed", "/later", "/dev/shm/memory");
         cli("rm -f packed").ok();
 

@@ -9,13 +9,13 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.Markers;
 import dev.stardust.chaos.Teardown;
-import dev.stardust.chunk.file.SealedJson;
-import dev.stardust.cluster.registry.StateCipher;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.ops.local.LocalNode;
+import dev.stardust.chunk.store.file.SealedJson;
+import dev.stardust.cluster.kv.StateCipher;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import dev.stardust.ops.resource.Clusters;
-import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.ops.setup.local.LocalNode;
+import dev.stardust.vm.platform.DataLayout;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -38,7 +38,7 @@ class EncryptionKeysTest {
     private static final int LIMIT_MS = PortableNodes.LIMIT_MS;
 
     @TempDir
-    Path folder;
+    Path directory;
 
     private final Teardown teardown = new Teardown();
     private final int ports = LocalCluster.freePortBase(2);
@@ -47,8 +47,8 @@ class EncryptionKeysTest {
 
     @BeforeEach
     void prepare() throws IOException {
-        markers = new Markers(folder);
-        nodes = teardown.add(new LocalCluster(folder, List.of("--hypervisor", "qemu")));
+        markers = new Markers(directory);
+        nodes = teardown.add(new LocalCluster(directory, List.of("--hypervisor", "qemu")));
     }
 
     @AfterEach
@@ -65,7 +65,7 @@ class EncryptionKeysTest {
     }
 
     private Path newMasterKey(String name) throws IOException {
-        return Files.writeString(folder.resolve(name), UUID.randomUUID() + "\n");
+        return Files.writeString(directory.resolve(name), UUID.randomUUID() + "\n");
     }
 
     private void restart(Member member) throws IOException {
@@ -82,16 +82,16 @@ class EncryptionKeysTest {
     }
 
     private void importVolume(Member member) throws Exception {
-        Path files = Files.createDirectory(folder.resolve("files"));
+        Path files = Files.createDirectory(directory.resolve("files"));
         Files.move(markers.file("disk"), files.resolve("disk"));
         cli(member, "volume import disk " + files).ok();
-        cli(member, "volume export disk " + folder + "/disk.ext4").ok();
+        cli(member, "volume export disk " + directory + "/disk.ext4").ok();
     }
 
     private void assertVolumeIsIntact(Member member) throws Exception {
-        Path copy = folder.resolve(UUID.randomUUID() + ".ext4");
+        Path copy = directory.resolve(UUID.randomUUID() + ".ext4");
         cli(member, "volume export disk " + copy).ok();
-        assertEquals(-1, Files.mismatch(folder.resolve("disk.ext4"), copy));
+        assertEquals(-1, Files.mismatch(directory.resolve("disk.ext4"), copy));
         assertEquals("", markers.findIn(member.data()));
     }
 
@@ -110,7 +110,7 @@ class EncryptionKeysTest {
                 .ok();
         String control = markers.findIn(second.data());
         assertTrue(control.contains("disk in segments/") && control.contains("label in raft/"), control);
-        cli(first, "cluster export-key " + folder + "/recovery").ok();
+        cli(first, "cluster export-key " + directory + "/recovery").ok();
 
         for (Member victim : nodes.members()) {
             nodes.client(first).post("/cluster/encryption", Map.of());
@@ -129,7 +129,7 @@ class EncryptionKeysTest {
 
         newMasterKey("two");
         assertTrue(cli(first, "cluster rotate-key").ok().out().matches("(?s)node-1 still .*node-2 now .*"));
-        Files.delete(folder.resolve("two"));
+        Files.delete(directory.resolve("two"));
         cli(first, "cluster rotate-key").refused(6, "node-2", "exit code 1");
     }
 
@@ -140,14 +140,14 @@ class EncryptionKeysTest {
         configure(host, master);
         nodes.form(LIMIT_MS);
         importVolume(host);
-        cli(host, "cluster export-key " + folder + "/master").refused(2, "new file");
-        cli(host, "cluster export-key " + folder + "/recovery").ok();
+        cli(host, "cluster export-key " + directory + "/master").refused(2, "new file");
+        cli(host, "cluster export-key " + directory + "/recovery").ok();
         cli(host, "cluster encrypt").ok();
-        cli(host, "cluster backup " + folder + "/backup").ok();
+        cli(host, "cluster backup " + directory + "/backup").ok();
         assertEquals(
                 StateCipher.VERSION,
                 SealedJson.read(
-                                folder.resolve("backup"),
+                                directory.resolve("backup"),
                                 Clusters.Backup.KIND,
                                 Clusters.Backup.VERSION,
                                 Clusters.Backup.class)
@@ -158,10 +158,10 @@ class EncryptionKeysTest {
         newMasterKey("master");
         configure(host, master);
         assertStartFails(host, "another master key");
-        configure(host, master, "recovery-key-file: " + folder + "/recovery");
+        configure(host, master, "recovery-key-file: " + directory + "/recovery");
         restart(host);
 
-        cli(host, "cluster restore --yes " + folder + "/backup").ok();
+        cli(host, "cluster restore --yes " + directory + "/backup").ok();
         assertVolumeIsIntact(host);
 
         Member keyless = nodes.add("node-2", "127.0.0.1", ports + 10, command -> command.stream()
@@ -187,18 +187,18 @@ class EncryptionKeysTest {
         configure(host, "master-key-file: " + newMasterKey("master"));
         nodes.form(LIMIT_MS);
         Path kernel = Files.writeString(
-                MultibootGuest.build(folder),
+                MultibootGuest.build(directory),
                 markers.text("kernel", UUID.randomUUID().toString()),
                 StandardOpenOption.APPEND);
         Path module = Files.writeString(
-                folder.resolve("module"),
+                directory.resolve("module"),
                 markers.text("module", UUID.randomUUID().toString()));
         String files = " --kernel " + kernel + " --module " + module;
         boot(host, "run --name old" + files, "old");
         assertEquals("kernel in vms/old/kernel\nmodule in vms/old/module-0", markers.findIn(host.data()));
 
         Files.createDirectory(host.data().resolve("abandoned-raft-1"));
-        cli(host, "cluster export-key " + folder + "/recovery").ok();
+        cli(host, "cluster export-key " + directory + "/recovery").ok();
         assertTrue(cli(host, "cluster encrypt").ok().out().contains("abandoned-raft-1 is unused"));
         boot(host, "run --name new" + files, "new");
         assertEquals("", markers.findIn(host.data()));
@@ -221,7 +221,7 @@ class EncryptionKeysTest {
         cli(host, command).ok();
         eventually(() -> assertEquals(
                 "ended", nodes.client(host).get("/vms/" + vm).path("state").asText()));
-        assertTrue(markers.findIn(host.vmFolder(vm)).contains("module in serial.log"));
+        assertTrue(markers.findIn(host.vmDirectory(vm)).contains("module in serial.log"));
         Files.delete(host.serialLog(vm));
     }
 }

@@ -5,7 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.everyday.Row;
 import dev.stardust.chaos.everyday.Shell;
-import dev.stardust.ops.launch.Installation;
+import dev.stardust.ops.setup.launch.Installation;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -26,13 +26,13 @@ class EverydayCommandsTest {
     @Timeout(600)
     @ExtendWith(PortableNodes.Pair.class)
     @Tag("soak")
-    void everyCommandGivesTheListedResult(PortableNodes pair, @TempDir Path folder) throws Exception {
+    void everyCommandGivesTheListedResult(PortableNodes pair, @TempDir Path directory) throws Exception {
         Shell shell = Shell.of(
-                folder,
+                directory,
                 List.of(
                         "env",
                         "STARDUST_RESIDENT=on",
-                        "XDG_RUNTIME_DIR=" + folder,
+                        "XDG_RUNTIME_DIR=" + directory,
                         Installation.home().resolve("stardust").toAbsolutePath().toString()),
                 pair.cli().environment());
         List<String> wrong = new ArrayList<>();

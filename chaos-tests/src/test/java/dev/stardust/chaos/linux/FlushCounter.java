@@ -5,8 +5,8 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Operator;
-import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.ops.member.FileWork;
+import dev.stardust.ops.api.FileTask;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.util.List;
@@ -40,7 +40,7 @@ record FlushCounter(Operator operator, String vm) {
     }
 
     private List<Long> numbers(Member host) {
-        String log = FileWork.done(() -> Files.exists(host.serialLog(vm))
+        String log = FileTask.done(() -> Files.exists(host.serialLog(vm))
                 ? Files.readString(host.serialLog(vm), StandardCharsets.ISO_8859_1)
                 : "");
         return FLUSHED.matcher(log)

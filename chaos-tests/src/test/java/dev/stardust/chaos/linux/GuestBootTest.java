@@ -12,13 +12,13 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.sun.net.httpserver.HttpServer;
 import dev.stardust.chaos.lab.LabCache;
 import dev.stardust.chaos.lab.LabLinux;
-import dev.stardust.vm.agent.AgentException;
-import dev.stardust.vm.agent.Execution;
-import dev.stardust.vm.agent.ExitStatus;
-import dev.stardust.vm.agent.GuestAgent;
-import dev.stardust.vm.agent.GuestCommand;
-import dev.stardust.vm.agent.WorkloadStatus;
-import dev.stardust.vm.initramfs.Initramfs;
+import dev.stardust.vm.boot.initramfs.Initramfs;
+import dev.stardust.vm.guest.agent.AgentException;
+import dev.stardust.vm.guest.agent.Execution;
+import dev.stardust.vm.guest.agent.ExitStatus;
+import dev.stardust.vm.guest.agent.GuestAgent;
+import dev.stardust.vm.guest.agent.GuestCommand;
+import dev.stardust.vm.guest.agent.WorkloadStatus;
 import java.io.OutputStream;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -56,7 +56,7 @@ class GuestBootTest {
         root = work.resolve("root.ext4");
         GuestDisk.make(linux, work, root);
         own = work.resolve("own.cpio");
-        Initramfs.own(linux.modules().folder(), false, own);
+        Initramfs.own(linux.modules().directory(), false, own);
     }
 
     private static QemuGuest boot(String name, Path initrd, String commandLine) throws Exception {

@@ -2,7 +2,7 @@ package dev.stardust.chaos.linux;
 
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.lab.LabLinux;
-import dev.stardust.vm.initramfs.CpioWriter;
+import dev.stardust.vm.boot.initramfs.CpioWriter;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -63,8 +63,8 @@ final class GuestDisk {
     /** Creates that file system with a script as its ssh-keygen. */
     static void make(LabLinux linux, Path work, Path image, String keygenScript) throws IOException {
         Path tree = Files.createDirectory(work.resolve("tree"));
-        for (String folder : List.of("bin", "etc", "proc", "sys", "dev", "run", "tmp", "root")) {
-            Files.createDirectory(tree.resolve(folder));
+        for (String directory : List.of("bin", "etc", "proc", "sys", "dev", "run", "tmp", "root")) {
+            Files.createDirectory(tree.resolve(directory));
         }
         Files.createSymbolicLink(tree.resolve("sbin"), Path.of("bin"));
         Files.copy(linux.busybox(), tree.resolve("bin/busybox"));
@@ -124,8 +124,8 @@ final class GuestDisk {
                 name -> load.append("/bin/busybox insmod /m/").append(name).append(".ko\n"));
         String init = INITRD_BEGIN + load + end;
         try (CpioWriter cpio = new CpioWriter(Files.newOutputStream(file))) {
-            for (String folder : List.of("bin", "dev", "proc", "sys", "new", "m")) {
-                cpio.folder(folder);
+            for (String directory : List.of("bin", "dev", "proc", "sys", "new", "m")) {
+                cpio.directory(directory);
             }
             cpio.program("bin/busybox", Files.readAllBytes(linux.busybox()));
             cpio.program("init", init.getBytes(StandardCharsets.US_ASCII));

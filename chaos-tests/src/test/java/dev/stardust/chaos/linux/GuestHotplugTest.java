@@ -10,12 +10,12 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.lab.LabCache;
 import dev.stardust.chaos.lab.LabLinux;
-import dev.stardust.vm.agent.AgentException;
-import dev.stardust.vm.agent.GuestAgent;
-import dev.stardust.vm.agent.GuestHotplug;
-import dev.stardust.vm.agent.GuestHotplug.Driver;
-import dev.stardust.vm.initramfs.Initramfs;
-import dev.stardust.vm.spec.FolderMount;
+import dev.stardust.vm.boot.initramfs.Initramfs;
+import dev.stardust.vm.guest.agent.AgentException;
+import dev.stardust.vm.guest.agent.GuestAgent;
+import dev.stardust.vm.guest.agent.GuestHotplug;
+import dev.stardust.vm.guest.agent.GuestHotplug.Driver;
+import dev.stardust.vm.spec.BindMount;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -51,7 +51,7 @@ class GuestHotplugTest {
     static void boot() throws Exception {
         linux = LabLinux.prepare(LabCache.ofUser());
         GuestDisk.make(linux, work, work.resolve("root"));
-        Initramfs.own(linux.modules().folder(), false, work.resolve("own"));
+        Initramfs.own(linux.modules().directory(), false, work.resolve("own"));
         guest = start("shared", "own", "stardust.root=/dev/vda stardust.ip=10.0.2.15/24,10.0.2.2,10.0.2.3");
         agent = guest.connect();
         hotplug = new GuestHotplug(agent, LIMIT);
@@ -197,17 +197,17 @@ class GuestHotplugTest {
                 .redirectError(work.resolve("fs.log").toFile())
                 .start();
         try {
-            await(hotplug.prepare(Driver.FOLDER));
+            await(hotplug.prepare(Driver.DIRECTORY));
             while (!guest.monitor("chardev-add socket,id=fs,path=" + socket).isEmpty()) {
                 assertTrue(server.isAlive(), Files.readString(work.resolve("fs.log")));
             }
             addDevice("vhost-user-fs-pci,id=fs,chardev=fs,tag=host");
             for (String path : List.of("/first", "/second")) {
-                await(agent.mountFolder("host", new FolderMount("/host", path, false)));
+                await(agent.mountDirectory("host", new BindMount("/host", path, false)));
                 assertEquals("", shell("cd " + path + "; pwd >>file; mkdir -p a; mount -t tmpfs t a"));
-                assertFails("mounted at " + path + "/a", hotplug.releaseFolder("host", path, 0));
+                assertFails("mounted at " + path + "/a", hotplug.releaseDirectory("host", path, 0));
                 shell("umount " + path + "/a");
-                await(hotplug.releaseFolder("host", path, 0));
+                await(hotplug.releaseDirectory("host", path, 0));
                 assertEquals("", shell("ls " + path));
             }
             assertEquals("/first\n/second\n", Files.readString(shared.resolve("file")));

@@ -13,11 +13,11 @@ final class HardLinks {
 
     private HardLinks() {}
 
-    static Path image(Path folder) throws IOException {
+    static Path image(Path directory) throws IOException {
         byte[] links = PortableLayersTest.layer(
                 "srv/a", "srv/a2=srv/a", "srv/b", "srv/b2=srv/b", "srv/c", "srv/c2=srv/c", "srv/plain", "srv/dir/file");
         return ContainerArchive.write(
-                folder.resolve(NAME + ".tar"),
+                directory.resolve(NAME + ".tar"),
                 "{\"Cmd\": [\"sleep\", \"10000\"], \"Env\": [\"PATH=/bin\"]}",
                 List.of(ContainerArchive.layer(tar -> {}), links));
     }

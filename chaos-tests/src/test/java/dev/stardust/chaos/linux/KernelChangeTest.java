@@ -20,14 +20,14 @@ class KernelChangeTest {
     private static final String VM = HardLinks.NAME;
 
     @Test
-    void layeredVmKeepsItsHardLinksInBothDirections(PortableNodes pair, @TempDir Path folder) throws Exception {
+    void layeredVmKeepsItsHardLinksInBothDirections(PortableNodes pair, @TempDir Path directory) throws Exception {
         Operator user = new Operator(pair.nodes(), pair.first());
         try {
             for (String release : List.of("bookworm", "trixie")) {
                 String file = BuiltImages.file("kernel-" + release).toString();
                 pair.cli().runLong("kernel", "import", "--name", release, file).ok();
             }
-            user.out("image import --kernel bookworm " + HardLinks.image(folder));
+            user.out("image import --kernel bookworm " + HardLinks.image(directory));
             pair.run("-d", "--name", VM, VM).ok();
             HardLinks.changeOnFirstKernel(user);
 

@@ -9,8 +9,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.HostDevices;
 import dev.stardust.chaos.soak.DensityWalk;
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.GuestLog;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -41,22 +41,22 @@ class LazyStartTest {
 
     private final ExecutorService beside = Executors.newCachedThreadPool();
     private PortableNodes pair;
-    private Path folder;
+    private Path directory;
     private LocalCluster nodes;
     private LocalCluster.Member node;
 
     @BeforeEach
     void prepare(PortableNodes given) throws IOException {
         pair = given;
-        folder = Files.createTempDirectory("stardust-lazy-");
-        nodes = new LocalCluster(folder);
+        directory = Files.createTempDirectory("stardust-lazy-");
+        nodes = new LocalCluster(directory);
     }
 
     @AfterEach
     void end() {
         beside.shutdownNow();
         nodes.close();
-        LocalCluster.deleteTree(folder);
+        LocalCluster.deleteTree(directory);
     }
 
     private void form(int hosts) throws IOException {
@@ -73,7 +73,7 @@ class LazyStartTest {
     }
 
     private byte[] packed(String vm) throws Exception {
-        String key = folder.resolve("alice").toString();
+        String key = directory.resolve("alice").toString();
         there("bundle", "keygen", key).ok();
         pair.cli().run("pack", vm, "-o", file().toString(), "--sign", key).ok();
         pair.remove(vm);
@@ -82,7 +82,7 @@ class LazyStartTest {
     }
 
     private Path file() {
-        return folder.resolve("vm.smolmachine");
+        return directory.resolve("vm.smolmachine");
     }
 
     private void await(String field, String text) {
@@ -109,7 +109,14 @@ class LazyStartTest {
         pair.run("-d", "--memory", "160MiB", "--name", "lazy", "busybox", "sleep", "1000")
                 .ok();
         pair.cli()
-                .fed(Files.write(folder.resolve("goods"), goods), "exec", "-i", "lazy", "sh", "-c", "cat >/run/goods")
+                .fed(
+                        Files.write(directory.resolve("goods"), goods),
+                        "exec",
+                        "-i",
+                        "lazy",
+                        "sh",
+                        "-c",
+                        "cat >/run/goods")
                 .ok();
         form(moves ? 2 : 1);
         byte[] bundle = packed("lazy");
@@ -160,7 +167,7 @@ class LazyStartTest {
                         "import",
                         "--name",
                         "mapped",
-                        DaxImage.write(folder, 64).toString())
+                        DaxImage.write(directory, 64).toString())
                 .ok();
         pair.run("-d", "--name", "lazy", "mapped").ok();
         pair.shell("lazy", "cat /srv/data >/dev/null");

@@ -5,8 +5,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.Operator;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.List;
@@ -30,14 +30,14 @@ class MemoryFaultTest {
             "n=$(cat f9); while :; do n=$((n+1)); for f in 1 2 3 4 5 6 7 8 9; do echo $n 1<>f$f; done; done";
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
-    static Path folder;
+    static Path directory;
 
     private static LocalCluster nodes;
     private static Operator operator;
 
     @BeforeAll
     static void start() throws Exception {
-        nodes = new LocalCluster(folder);
+        nodes = new LocalCluster(directory);
         int ports = LocalCluster.freePortBase(3);
         for (int n = 0; n < 3; n++) {
             nodes.add(n + 1, ports);

@@ -8,9 +8,9 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.Operator;
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.GuestLog;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.nio.file.Files;
 import java.util.List;
 import java.util.Map;
@@ -274,7 +274,7 @@ class MoveAnythingTest {
         Member target = user.nodes().member("node-3");
         eventually(
                 "the target has no copy",
-                () -> Files.notExists(target.vmFolder("box"))
+                () -> Files.notExists(target.vmDirectory("box"))
                         && Files.notExists(target.data().resolve("volumes/data")));
     }
 }

@@ -167,7 +167,7 @@ class NetworkGuestsTest {
 
     @Test
     void aBundleOfAMemberRunsWithNat() throws Exception {
-        Path bundle = user.nodes().folder().resolve("member.smolmachine");
+        Path bundle = user.nodes().directory().resolve("member.smolmachine");
         user.out("run -d --name member --net cluster:lan busybox sleep 1000");
         user.shell("member", "echo kept >/root/mark; sync");
         user.out("pack member -o " + bundle);

@@ -4,8 +4,8 @@ import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.Operator;
 import dev.stardust.chaos.net.Network;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
 import java.nio.file.Files;
@@ -66,7 +66,8 @@ final class NetworkHosts implements SharedCluster.Hosts {
 
     /** @param mtu the MTU of the hosts' interfaces and of the switch */
     Operator start(int mtu) throws Exception {
-        Path resolvConf = Files.writeString(nodes.folder().resolve("resolv.conf"), "nameserver " + outside.address());
+        Path resolvConf =
+                Files.writeString(nodes.directory().resolve("resolv.conf"), "nameserver " + outside.address());
         startOutside();
         for (String name : List.of("node-1", "node-2", "node-3")) {
             Network.Namespace host = network.add(name);
@@ -81,12 +82,13 @@ final class NetworkHosts implements SharedCluster.Hosts {
         }
         nodes.form(Operator.LIMIT_MS);
         Operator user = user();
-        user.out("load -i " + ContainerArchive.write(nodes.folder().resolve("box.tar"), "{\"Env\": [\"PATH=/bin\"]}"));
+        user.out("load -i "
+                + ContainerArchive.write(nodes.directory().resolve("box.tar"), "{\"Env\": [\"PATH=/bin\"]}"));
         return user;
     }
 
     private void startOutside() throws IOException {
-        Path pages = Files.createDirectories(nodes.folder().resolve("pages"));
+        Path pages = Files.createDirectories(nodes.directory().resolve("pages"));
         Files.writeString(pages.resolve("index.html"), PAGE + "\n");
         External.run(20, outside.wrap(List.of("ip", "address", "add", PUBLIC + "1/24", "dev", "lo")));
         serve("busybox", "httpd", "-f", "-h", pages.toString());
@@ -144,13 +146,13 @@ final class NetworkHosts implements SharedCluster.Hosts {
 
     @Override
     public void close() {
-        if (Files.notExists(nodes.folder())) {
+        if (Files.notExists(nodes.directory())) {
             return;
         }
         try (network) {
             servers.forEach(External::kill);
             nodes.close();
-            LocalCluster.deleteTree(nodes.folder());
+            LocalCluster.deleteTree(nodes.directory());
         }
     }
 }

@@ -62,8 +62,9 @@ final class OrdinaryImage {
      * @param runtime the option of {@code run} that selects the runtime
      * @param openFiles the least limit on open files that is expected
      */
-    static void assertWorks(Operator user, Path folder, String runtime, long openFiles, Checks more) throws Exception {
-        user.out("image import --name " + NAME + " " + write(folder));
+    static void assertWorks(Operator user, Path directory, String runtime, long openFiles, Checks more)
+            throws Exception {
+        user.out("image import --name " + NAME + " " + write(directory));
         try {
             user.out("run -d %s --name %2$s -v %2$s:/data:size=16MiB %2$s".formatted(runtime, NAME));
             eventually(
@@ -71,8 +72,8 @@ final class OrdinaryImage {
                     () -> log(user).contains("log: ready")
                             || !user.of(NAME, "state").equals("running"));
             assertTrue(log(user).contains("log: ready"), () -> log(user));
-            assertExecWorksAsUser(user, folder, openFiles);
-            assertFilesAreOrdinary(user, folder);
+            assertExecWorksAsUser(user, directory, openFiles);
+            assertFilesAreOrdinary(user, directory);
             more.run();
             user.out("stop --time 100 " + NAME);
             assertEquals("0\n", user.out("wait " + NAME));
@@ -97,7 +98,7 @@ final class OrdinaryImage {
         }
     }
 
-    private static void assertExecWorksAsUser(Operator user, Path folder, long openFiles) throws Exception {
+    private static void assertExecWorksAsUser(Operator user, Path directory, long openFiles) throws Exception {
         Cli cli = Cli.of(user.nodes(), user.at());
         String script =
                 """
@@ -105,7 +106,7 @@ final class OrdinaryImage {
                 busybox wget -qO- http://localhost/seed; echo
                 grep -cw $(hostname) /etc/hosts; busybox stat -f -c %T /run; cut -f 1 /proc/sys/net/ipv4/ping_group_range
                 """;
-        Path input = Files.writeString(folder.resolve("input"), "input\n");
+        Path input = Files.writeString(directory.resolve("input"), "input\n");
         assertEquals(
                 new Cli.Answer(0, "input\n/srv 1000 50\nseeded\n1\ntmpfs\n0\n", "error\n"),
                 cli.fed(input, "exec", "-i", "-u", "ann", NAME, "sh", "-c", script));
@@ -125,11 +126,11 @@ final class OrdinaryImage {
     }
 
     /** Inode numbers have 32 bits, and cp still replaces a file instead of writing into it. */
-    private static void assertFilesAreOrdinary(Operator user, Path folder) throws Exception {
+    private static void assertFilesAreOrdinary(Operator user, Path directory) throws Exception {
         String numbers = user.shell(NAME, "busybox stat -c %i /bin /bin/busybox /etc/hosts");
         assertTrue(numbers.lines().allMatch(number -> Long.parseUnsignedLong(number) >>> 32 == 0), numbers);
         user.shell(NAME, "echo old >/root/file; busybox ln /root/file /root/link");
-        user.out("cp " + Files.writeString(folder.resolve("file"), "new\n") + " " + NAME + ":/root/file");
+        user.out("cp " + Files.writeString(directory.resolve("file"), "new\n") + " " + NAME + ":/root/file");
         assertEquals("new\nold\n", user.shell(NAME, "cat /root/file /root/link"));
     }
 
@@ -145,8 +146,8 @@ final class OrdinaryImage {
         }
     }
 
-    private static Path write(Path folder) throws IOException {
-        Path program = folder.resolve("old-stat");
+    private static Path write(Path directory) throws IOException {
+        Path program = directory.resolve("old-stat");
         External.run(
                 120,
                 List.of(
@@ -160,7 +161,7 @@ final class OrdinaryImage {
                         program.toString(),
                         "src/test/c/old-stat.c"));
         return ContainerArchive.write(
-                folder.resolve(NAME + ".tar"),
+                directory.resolve(NAME + ".tar"),
                 CONFIG,
                 List.of(ContainerArchive.layer(tar -> {}), ContainerArchive.tar(tar -> {
                     ContainerArchive.put(tar, "bin/old-stat", 0100755, Files.readAllBytes(program));

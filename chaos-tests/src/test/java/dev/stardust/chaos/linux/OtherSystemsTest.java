@@ -8,8 +8,8 @@ import dev.stardust.chaos.Cli;
 import dev.stardust.hypervisor.libc.HostFacts;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.hypervisor.libc.JvmOptions;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.ProcessTable;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.ProcessTable;
 import java.io.InputStream;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
@@ -38,15 +38,15 @@ class OtherSystemsTest {
     }
 
     private static void thereAndBack(PortableNodes pair, String system) throws Exception {
-        Path folder = Files.createTempDirectory("stardust-other-");
-        String out = folder.resolve("out.smolmachine").toString();
-        String back = folder.resolve("back.smolmachine").toString();
+        Path directory = Files.createTempDirectory("stardust-other-");
+        String out = directory.resolve("out.smolmachine").toString();
+        String back = directory.resolve("back.smolmachine").toString();
         pair.run("-d", "--memory", "128MiB", "--name", "abroad", "busybox", "httpd", "-f", "-h", "/root")
                 .ok();
         pair.shell("abroad", "echo goods >/root/state; sync");
         pair.cli().run(JvmOptions.ofNative(), "pack", "abroad", "-o", out).ok();
         pair.remove("abroad");
-        try (LocalCluster nodes = new LocalCluster(folder)) {
+        try (LocalCluster nodes = new LocalCluster(directory)) {
             LocalCluster.Member node = nodes.add(
                     "else",
                     "127.0.0.1",
@@ -97,9 +97,9 @@ class OtherSystemsTest {
             assertEquals("goods\nmore\n", pair.shell("abroad", "cat /root/state"));
             pair.remove("abroad");
         } finally {
-            ProcessTable.inFolder("qemu", folder.resolve("else/vms/abroad"))
+            ProcessTable.inDirectory("qemu", directory.resolve("else/vms/abroad"))
                     .forEach(pid -> ProcessHandle.of(pid).ifPresent(ProcessHandle::destroyForcibly));
-            LocalCluster.deleteTree(folder);
+            LocalCluster.deleteTree(directory);
         }
     }
 }

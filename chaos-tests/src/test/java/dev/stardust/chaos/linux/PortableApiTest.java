@@ -16,7 +16,7 @@ import dev.stardust.ops.client.StardustClient;
 import dev.stardust.ops.client.StardustException;
 import dev.stardust.ops.client.Vm;
 import dev.stardust.ops.client.VmConfig;
-import dev.stardust.ops.launch.Installation;
+import dev.stardust.ops.setup.launch.Installation;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

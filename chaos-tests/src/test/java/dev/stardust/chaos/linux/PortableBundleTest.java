@@ -12,13 +12,13 @@ import dev.stardust.chaos.Cli;
 import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.hypervisor.libc.JvmOptions;
 import dev.stardust.hypervisor.machine.MachineLayout;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.vm.bundle.BundleContents;
-import dev.stardust.vm.bundle.BundleFile;
-import dev.stardust.vm.bundle.BundleWriter;
-import dev.stardust.vm.bundle.ChunkBatch;
-import dev.stardust.vm.bundle.PackedVm;
-import dev.stardust.vm.catalog.Json;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.vm.snapshot.bundle.BundleContents;
+import dev.stardust.vm.snapshot.bundle.BundleFile;
+import dev.stardust.vm.snapshot.bundle.BundleWriter;
+import dev.stardust.vm.snapshot.bundle.ChunkBatch;
+import dev.stardust.vm.snapshot.bundle.PackedVm;
+import dev.stardust.vm.state.Json;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
@@ -43,7 +43,7 @@ class PortableBundleTest {
             "n=0; while :; do n=$((n + 1)); echo $n >/run/next; mv /run/next /run/count; sleep 1; done";
 
     private static PortableNodes pair;
-    private static Path folder;
+    private static Path directory;
     private static LocalCluster elsewhere;
     private static LocalCluster.Member node;
 
@@ -51,8 +51,8 @@ class PortableBundleTest {
     @BeforeAll
     static void nodes(PortableNodes given) throws Exception {
         pair = given;
-        folder = Files.createTempDirectory("stardust-bundle-");
-        elsewhere = new LocalCluster(folder);
+        directory = Files.createTempDirectory("stardust-bundle-");
+        elsewhere = new LocalCluster(directory);
         node = elsewhere.add("else", "127.0.0.1", LocalCluster.freePortBase(1), PortableNodes::emulating);
         elsewhere.form(PortableNodes.LIMIT_MS);
     }
@@ -61,7 +61,7 @@ class PortableBundleTest {
     static void end() {
         if (elsewhere != null) {
             elsewhere.close();
-            LocalCluster.deleteTree(folder);
+            LocalCluster.deleteTree(directory);
         }
     }
 
@@ -82,8 +82,8 @@ class PortableBundleTest {
 
     @Test
     void runningVmResumesInAnotherClusterWithANewIdentity() throws Exception {
-        String file = folder.resolve("shop.smolmachine").toString();
-        String key = folder.resolve("alice").toString();
+        String file = directory.resolve("shop.smolmachine").toString();
+        String key = directory.resolve("alice").toString();
         int hostPort = PortableNodes.freePort();
         String port = hostPort + ":80";
         pair.run("-d", "--memory", "128MiB", "-p", port, "--name", "shop", "busybox", "sh", "-c", COUNT)
@@ -103,9 +103,12 @@ class PortableBundleTest {
                 .ok()
                 .out()
                 .contains("intact, signed by alice"));
-        there("run", Files.createLink(folder.resolve("shop.bin"), Path.of(file)).toString())
+        there(
+                        "run",
+                        Files.createLink(directory.resolve("shop.bin"), Path.of(file))
+                                .toString())
                 .refused(2, "recognizes bundles by the suffix .smolmachine");
-        there("run", file, "-v", folder + ":/data").refused(2, "only if it was packed with --disk-only");
+        there("run", file, "-v", directory + ":/data").refused(2, "only if it was packed with --disk-only");
         there("run", file, "--trusted-only").refused(REFUSED, "does not trust", "trusted-signers");
         Files.copy(Path.of(key + ".pub"), node.data().resolve("trusted-signers"), StandardCopyOption.REPLACE_EXISTING);
         Cli.Answer run =
@@ -144,8 +147,8 @@ class PortableBundleTest {
     @Tag("soak")
     @Timeout(600)
     void incompatibleMemoryFallsBackToABootWithANotice() throws Exception {
-        Path file = folder.resolve("unfit.smolmachine");
-        Path password = Files.writeString(folder.resolve("password"), "open sesame\n");
+        Path file = directory.resolve("unfit.smolmachine");
+        Path password = Files.writeString(directory.resolve("password"), "open sesame\n");
         pair.run("-d", "--memory", "128MiB", "--name", "unfit", "busybox", "sleep", "1000")
                 .ok();
         pair.shell("unfit", "echo goods >/root/state; sync; echo lost >/run/memory");
@@ -163,7 +166,7 @@ class PortableBundleTest {
         pair.remove("unfit");
 
         // A machine with two CPUs and its disk in another slot cannot restore the saved state.
-        Path other = folder.resolve("other.smolmachine");
+        Path other = directory.resolve("other.smolmachine");
         char[] word = "open sesame".toCharArray();
         try (BundleFile bundle = BundleFile.open(file)) {
             BundleContents contents = bundle.contents(bundle.key(word));
@@ -187,8 +190,8 @@ class PortableBundleTest {
     @Test
     @Tag("soak")
     void diskOnlyBundleBootsAndContainsNoSecrets() throws Exception {
-        String file = folder.resolve("safe.smolmachine").toString();
-        Path secret = Files.writeString(folder.resolve("secret"), "told to nobody\n");
+        String file = directory.resolve("safe.smolmachine").toString();
+        Path secret = Files.writeString(directory.resolve("secret"), "told to nobody\n");
         pair.run(
                         "-d",
                         "--memory",
@@ -210,7 +213,7 @@ class PortableBundleTest {
         here("pack", "safe", "-o", file, "--disk-only").ok();
 
         there("run", file).refused(2, "takes the secrets token", "--secret");
-        Path other = Files.writeString(folder.resolve("other"), "of this place\n");
+        Path other = Files.writeString(directory.resolve("other"), "of this place\n");
         Cli.Answer run = there("run", file, "--secret", "token=" + other).ok();
         assertTrue(run.err().contains("not signed, so anyone"), run.toString());
         assertEquals(
@@ -226,11 +229,12 @@ class PortableBundleTest {
         pair.run("-d", "--memory", "128MiB", "--name", "far", "-v", "load:/data:size=64M", "busybox", "sh", "-c", COUNT)
                 .ok();
         pair.shell("far", "echo goods >/data/state; sync; echo mind >/run/memory");
-        here("pack", "far", "-o", folder.resolve("far.smolmachine").toString()).ok();
+        here("pack", "far", "-o", directory.resolve("far.smolmachine").toString())
+                .ok();
         pair.remove("far");
         here("volume", "rm", "load").ok();
         String address = "127.0.0.1:" + PortableNodes.freePort();
-        Process web = new ProcessBuilder("busybox", "httpd", "-f", "-p", address, "-h", folder.toString()).start();
+        Process web = new ProcessBuilder("busybox", "httpd", "-f", "-p", address, "-h", directory.toString()).start();
         Process run = new ProcessBuilder(PortableNodes.emulating(
                         Cli.command(JvmOptions.ofNative(), "run", "--alone", "http://" + address + "/far.smolmachine")))
                 .redirectErrorStream(true)
@@ -264,7 +268,7 @@ class PortableBundleTest {
     @Test
     @Tag("soak")
     void aSnapshotIsExportedAndImported() throws Exception {
-        Path file = folder.resolve("kept.smolmachine");
+        Path file = directory.resolve("kept.smolmachine");
         pair.run("-d", "--net", "none", "--memory", "128MiB", "--name", "kept", "busybox", "sh", "-c", COUNT)
                 .ok();
         pair.awaitReady("kept");

@@ -9,10 +9,10 @@ import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.chunk.volume.OverlayFiles;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.ops.member.FileWork;
-import dev.stardust.vm.start.HostDisks;
+import dev.stardust.ops.api.FileTask;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
+import dev.stardust.vm.machine.HostDisks;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -141,10 +141,10 @@ class PortableDedupTest {
         operator.with("deploy", "{name: opt, vms: [{name: open, " + vm + "}]}").ok();
         verify("open");
         pair.shell("open", "rm /a && sync && fstrim /");
-        DiskLayers disk = HostDisks.layers(hostOf("open").vmFolder("open"), 0);
+        DiskLayers disk = HostDisks.layers(hostOf("open").vmDirectory("open"), 0);
         eventually(
                 "a VM that has opted out releases discarded chunks",
-                () -> FileWork.done(() -> ExtentMap.open(
+                () -> FileTask.done(() -> ExtentMap.open(
                                         OverlayFiles.active(disk).orElseThrow().extents()))
                                 .count()
                         < 150);
@@ -186,13 +186,13 @@ class PortableDedupTest {
 
     @Test
     @Tag("soak")
-    void commandsOnARunningVmSucceedDuringAPass(@TempDir Path folder) throws Exception {
+    void commandsOnARunningVmSucceedDuringAPass(@TempDir Path dir) throws Exception {
         start("busy", "");
         for (String command : List.of(
                 "snapshot create busy --name busy-then",
                 "snapshot restore busy busy-then --forget",
                 "clone busy --name busy-clone",
-                "pack busy -o " + folder.resolve("busy.smolmachine"),
+                "pack busy -o " + dir.resolve("busy.smolmachine"),
                 "update busy --disk-size 12GiB",
                 "device add busy --volume busy:/data:size=16MiB",
                 "prune",
@@ -224,7 +224,7 @@ class PortableDedupTest {
         verify("idle");
         startSlowPass("idle", true);
         operator.out("rm idle");
-        assertFalse(Files.exists(pair.first().vmFolder("idle")));
+        assertFalse(Files.exists(pair.first().vmDirectory("idle")));
         operator.out("snapshot rm idle-then");
     }
 

@@ -20,7 +20,7 @@ class PortableDeployTest {
     private static PortableNodes pair;
 
     @TempDir
-    static Path folder;
+    static Path directory;
 
     @BeforeAll
     static void take(PortableNodes nodes) {
@@ -32,7 +32,7 @@ class PortableDeployTest {
         return pair.cli()
                 .run(
                         command,
-                        Files.writeString(folder.resolve("seeds.yaml"), text).toString())
+                        Files.writeString(directory.resolve("seeds.yaml"), text).toString())
                 .ok();
     }
 

@@ -66,7 +66,7 @@ class PortableGuestTest {
     private static PortableNodes pair;
 
     @TempDir
-    static Path folder;
+    static Path directory;
 
     @BeforeAll
     static void startGuest(PortableNodes given) throws Exception {
@@ -115,7 +115,7 @@ class PortableGuestTest {
 
     @Test
     void failingHealthCheckIsReportedAsUnhealthy() throws Exception {
-        Path file = Files.writeString(folder.resolve("health.yaml"), HEALTH.formatted(PortableNodes.HYPERVISOR));
+        Path file = Files.writeString(directory.resolve("health.yaml"), HEALTH.formatted(PortableNodes.HYPERVISOR));
         pair.cli().run("deploy", file.toString()).ok();
         pair.awaitReady("patient");
         awaitHealth("unhealthy");
@@ -139,7 +139,7 @@ class PortableGuestTest {
     @Tag("soak")
     void guestFloodingItsAgentPortDoesNotAffectOthers() throws Exception {
         LabLinux linux = LabLinux.prepare(LabCache.ofUser());
-        Path initrd = folder.resolve("hostile.cpio");
+        Path initrd = directory.resolve("hostile.cpio");
         GuestDisk.hostileInitrd(linux, initrd);
         String host = pair.vm("good").path("host").asText();
         pair.runOnQemu(

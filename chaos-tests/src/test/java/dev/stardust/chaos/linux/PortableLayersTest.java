@@ -34,7 +34,7 @@ class PortableLayersTest {
     private static final String CONFIG = "{\"Cmd\": [\"sleep\", \"10000\"], \"Env\": [\"PATH=/bin\"]}";
 
     @TempDir
-    Path folder;
+    Path directory;
 
     private PortableNodes pair;
     private byte[] busybox;
@@ -85,7 +85,7 @@ class PortableLayersTest {
 
     private String importImage(String name, List<byte[]> upper, String... options) throws Exception {
         Path file = ContainerArchive.write(
-                folder.resolve(name + ".tar"),
+                directory.resolve(name + ".tar"),
                 CONFIG,
                 Stream.concat(Stream.of(busybox), upper.stream()).toList());
         return cli(Stream.concat(Stream.of("image", "import", "--name", name, file.toString()), Stream.of(options))
@@ -112,7 +112,7 @@ class PortableLayersTest {
     void imageWithTheHabitsOfOfficialImagesWorks() throws Exception {
         OrdinaryImage.assertWorks(
                 new Operator(pair.nodes(), pair.first()),
-                folder,
+                directory,
                 "--hypervisor " + PortableNodes.HYPERVISOR,
                 1 << 20,
                 () -> pair.shell(OrdinaryImage.NAME, "old-stat && test $(cat /proc/sys/fs/file-max) -ge $(ulimit -n)"));
@@ -134,7 +134,7 @@ class PortableLayersTest {
                                 "srv/empty/.wh.nothing",
                                 "tmp/file"),
                         repeated));
-        Path secret = Files.writeString(folder.resolve("secret"), "hidden");
+        Path secret = Files.writeString(directory.resolve("secret"), "hidden");
         pair.run("-d", "--name", "lay-a", "-e", "KEPT=yes", "--secret", "token=" + secret, "lay-a")
                 .ok();
         assertEquals(
@@ -224,7 +224,7 @@ class PortableLayersTest {
                         .out(),
                 "/dev/vda / ext4");
         cli("commit", "lay-flat", "lay-b");
-        String saved = folder.resolve("saved.tar").toString();
+        String saved = directory.resolve("saved.tar").toString();
         cli("image", "save", "-o", saved, "lay-b");
         assertContains(cli("image", "import", "--name", "lay-c", saved), "layers already stored: 2 of 2");
         assertEquals("1\nnew\n", runOnce("lay-c", "ls /many"));
@@ -237,7 +237,7 @@ class PortableLayersTest {
     void imageServesAsReadOnlyRootAndAsDataDisk() throws Exception {
         importImage("lay-a", numbered(3));
         Path file = Files.writeString(
-                folder.resolve("vm.yaml"),
+                directory.resolve("vm.yaml"),
                 "name: lay-a\nvms: [{name: lay-a, memory: 128MiB, hypervisor: " + PortableNodes.HYPERVISOR
                         + ", disks: [{image: lay-a, readonly: true}, {image: lay-a}]}]");
         cli("deploy", file.toString());

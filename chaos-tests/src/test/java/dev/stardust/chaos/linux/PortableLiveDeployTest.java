@@ -25,7 +25,7 @@ class PortableLiveDeployTest {
     private static PortableNodes pair;
 
     @TempDir
-    static Path folder;
+    static Path directory;
 
     @BeforeAll
     static void take(PortableNodes nodes) {
@@ -45,7 +45,7 @@ class PortableLiveDeployTest {
                 - {name: %s, image: busybox, memory: 128MiB, hypervisor: %s, command: [sleep, '100000'], %s}
                 """
                         .formatted(vm, vm, PortableNodes.HYPERVISOR, fields);
-        return type(command + " " + Files.writeString(folder.resolve(vm + ".yaml"), text));
+        return type(command + " " + Files.writeString(directory.resolve(vm + ".yaml"), text));
     }
 
     private static void assertPrints(Cli.Answer answer, String text) {

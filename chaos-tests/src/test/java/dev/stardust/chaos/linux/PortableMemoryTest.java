@@ -77,7 +77,7 @@ class PortableMemoryTest {
             assertEquals(
                     "",
                     MemoryVm.filesWith(kept, vm.file().getParent())
-                            + MemoryVm.filesWith(kept, vm.host().vmFolder(vm.name())));
+                            + MemoryVm.filesWith(kept, vm.host().vmDirectory(vm.name())));
         }
     }
 
@@ -115,7 +115,7 @@ class PortableMemoryTest {
         MemoryVm twin = new MemoryVm(operator, "twin");
         vm.shell("echo later >secret; echo disk >/root/file");
         assertEquals(sums, twin.sums());
-        assertEquals("", MemoryVm.filesWith(secret, operator.nodes().folder()) + MemoryVm.filesWith(secret, file));
+        assertEquals("", MemoryVm.filesWith(secret, operator.nodes().directory()) + MemoryVm.filesWith(secret, file));
         twin.cli("rm --force");
 
         operator.out("memory rollback lasting good");

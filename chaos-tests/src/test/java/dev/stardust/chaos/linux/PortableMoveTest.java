@@ -7,8 +7,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chaos.Cli;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.InputStream;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
@@ -71,7 +71,7 @@ class PortableMoveTest {
         start();
         fill("/a", 2);
         change("snapshot", "create", VM, "--type", "disk");
-        Path delta = pair.first().vmFolder(VM).resolve("disk-0.delta");
+        Path delta = pair.first().vmDirectory(VM).resolve("disk-0.delta");
         killNodeDuring(() -> delta.toFile().length() > 11L << 30, "update", VM, "--disk-size", "11GiB");
         pair.shell(VM, "for i in $(seq 60); do grep -q 23068672 /sys/block/vda/size && exit; sleep 1; done; false");
         // The VM is busy until the leader has recorded the end of the interrupted change.

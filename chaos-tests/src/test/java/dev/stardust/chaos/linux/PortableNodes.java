@@ -6,8 +6,8 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.report.GuestRunner;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
@@ -47,7 +47,7 @@ final class PortableNodes implements ExtensionContext.Store.CloseableResource {
      */
     private static final String GUEST_CMDLINE = "mitigations=off cryptomgr.notests no_timer_check";
 
-    private final Path folder;
+    private final Path directory;
 
     /** The second node's {@code --saves-dir}, on another file system than its data directory. */
     private final Path saves = Files.createTempDirectory(Path.of("/dev/shm"), "stardust-linux-saves-");
@@ -95,8 +95,8 @@ final class PortableNodes implements ExtensionContext.Store.CloseableResource {
 
     private PortableNodes(boolean shared) throws Exception {
         // Not in target: paths of Unix sockets must be short.
-        folder = Files.createTempDirectory("stardust-linux-");
-        nodes = new LocalCluster(folder);
+        directory = Files.createTempDirectory("stardust-linux-");
+        nodes = new LocalCluster(directory);
         Thread cleaner = new Thread(nodes::close, "end-portable-nodes");
         Runtime.getRuntime().addShutdownHook(cleaner);
         int ports = LocalCluster.freePortBase(2);
@@ -227,12 +227,12 @@ final class PortableNodes implements ExtensionContext.Store.CloseableResource {
         return ProcessHandle.of(worker).stream()
                 .flatMap(ProcessHandle::descendants)
                 .filter(process -> process.info().command().orElse("").contains("qemu-system"))
-                .filter(process -> folder(process).endsWith(vm))
+                .filter(process -> directory(process).endsWith(vm))
                 .findFirst()
                 .orElseThrow(() -> new AssertionError("worker " + worker + " of VM " + vm + " has no QEMU"));
     }
 
-    private static Path folder(ProcessHandle process) {
+    private static Path directory(ProcessHandle process) {
         try {
             return Files.readSymbolicLink(Path.of("/proc/" + process.pid() + "/cwd"));
         } catch (IOException e) {
@@ -250,7 +250,7 @@ final class PortableNodes implements ExtensionContext.Store.CloseableResource {
     @Override
     public void close() {
         nodes.close();
-        LocalCluster.deleteTree(folder);
+        LocalCluster.deleteTree(directory);
         LocalCluster.deleteTree(saves);
     }
 }

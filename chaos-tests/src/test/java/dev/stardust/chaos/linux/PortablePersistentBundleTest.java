@@ -7,10 +7,10 @@ import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.vm.bundle.BundleFile;
-import dev.stardust.vm.bundle.BundleKey;
-import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.vm.platform.DataLayout;
+import dev.stardust.vm.snapshot.bundle.BundleFile;
+import dev.stardust.vm.snapshot.bundle.BundleKey;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

@@ -6,8 +6,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.Operator;
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.GuestLog;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -30,13 +30,13 @@ class PortablePressureTest {
     private static final int REFUSED = 6;
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
-    Path folder;
+    Path directory;
 
     private LocalCluster nodes;
     private Operator operator;
 
     private void start(int count, int memoryMib, UnaryOperator<List<String>> wrap) throws Exception {
-        nodes = new LocalCluster(folder, List.of("--memory-mib", Integer.toString(memoryMib)));
+        nodes = new LocalCluster(directory, List.of("--memory-mib", Integer.toString(memoryMib)));
         int ports = LocalCluster.freePortBase(count);
         for (int i = 0; i < count; i++) {
             nodes.add("node-" + (i + 1), "127.0.0.1", ports + 10 * i, wrap);

@@ -77,8 +77,8 @@ class PortableRunTest {
             assertEquals(7, pty.await(LIMIT));
         }
         pair.cli().run("inspect", "shell").refused(3, "shell");
-        assertFalse(Files.exists(pair.first().vmFolder("shell")));
-        assertFalse(Files.exists(pair.second().vmFolder("shell")));
+        assertFalse(Files.exists(pair.first().vmDirectory("shell")));
+        assertFalse(Files.exists(pair.second().vmDirectory("shell")));
     }
 
     @Test
@@ -154,7 +154,7 @@ class PortableRunTest {
     }
 
     @Test
-    void containerImageHonoursDockerOptionsAndIsRemovedOnExit(@TempDir Path folder) throws Exception {
+    void containerImageHonoursDockerOptionsAndIsRemovedOnExit(@TempDir Path directory) throws Exception {
         pair.cli()
                 .run(
                         "image",
@@ -162,7 +162,7 @@ class PortableRunTest {
                         "--name",
                         "box",
                         ContainerArchive.write(
-                                        folder.resolve("box.tar"),
+                                        directory.resolve("box.tar"),
                                         """
                                         {"Entrypoint": ["/bin/busybox", "sh", "-c"], "Cmd": ["echo the image's own"],
                                          "WorkingDir": "/srv/made", "StopSignal": "SIGUSR1"}
@@ -232,7 +232,7 @@ class PortableRunTest {
     @Test
     void nextAutoRemovedVmUsesASpareGuest() throws Exception {
         String here = "--host=" + pair.first().name();
-        Path vms = pair.first().vmFolder("handed").getParent();
+        Path vms = pair.first().vmDirectory("handed").getParent();
         Set<String> ids = new HashSet<>();
         // Only a VM that used a cached boot triggers a spare guest, and this may be the image's first boot.
         for (int run = 0; run < 2 || spares(vms, Files::isDirectory).isEmpty(); run++) {
@@ -282,9 +282,9 @@ class PortableRunTest {
     }
 
     @Test
-    void inputSecretsAndBothOutputStreamsArePassedSeparately(@TempDir Path folder) throws Exception {
-        Path secret = Files.writeString(folder.resolve("secret"), "swordfish");
-        Path input = Files.writeString(folder.resolve("input"), "typed\n");
+    void inputSecretsAndBothOutputStreamsArePassedSeparately(@TempDir Path directory) throws Exception {
+        Path secret = Files.writeString(directory.resolve("secret"), "swordfish");
+        Path input = Files.writeString(directory.resolve("input"), "typed\n");
         Cli.Answer answer = pair.cli()
                 .fed(
                         input,

@@ -113,13 +113,13 @@ class PortableSequenceTest {
     @Test
     @Tag("soak")
     @Timeout(300)
-    void aNewVolumeDoesNotAdoptTheDirectoryOfANamesake(@TempDir Path folder) throws Exception {
+    void aNewVolumeDoesNotAdoptTheDirectoryOfANamesake(@TempDir Path directory) throws Exception {
         String run = RUN + " --host node-1 --rm -v walker:/d:size=32MiB busybox";
         Path files = pair.first().data().resolve("volumes").resolve(VM);
         cli(run + " touch /d/old");
-        External.run(60, List.of("cp", "-a", files.toString(), folder.toString()));
+        External.run(60, List.of("cp", "-a", files.toString(), directory.toString()));
         cli("volume rm " + VM);
-        External.run(60, List.of("cp", "-a", folder.resolve(VM).toString(), files.toString()));
+        External.run(60, List.of("cp", "-a", directory.resolve(VM).toString(), files.toString()));
         assertEquals("", cli(run + " ls /d"));
     }
 }

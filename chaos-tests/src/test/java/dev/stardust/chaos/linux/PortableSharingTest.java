@@ -9,8 +9,8 @@ import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.HostDevices;
 import dev.stardust.chaos.Operator;
 import dev.stardust.chunk.chunk.Blake3;
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.GuestLog;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -40,7 +40,7 @@ class PortableSharingTest {
     private static final int MAPPINGS = 64;
 
     @TempDir
-    static Path folder;
+    static Path directory;
 
     private static PortableNodes pair;
     private static Operator operator;
@@ -57,7 +57,7 @@ class PortableSharingTest {
     private static void importRandom(String name, int mib) throws Exception {
         byte[] bytes = new byte[mib << 20];
         new Random(name.hashCode()).nextBytes(bytes);
-        operator.out("image import " + Files.write(folder.resolve(name + ".raw"), bytes) + " --name " + name);
+        operator.out("image import " + Files.write(directory.resolve(name + ".raw"), bytes) + " --name " + name);
     }
 
     @AfterEach

@@ -8,7 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.Socket;
@@ -136,7 +136,7 @@ class PortableSleepTest {
         killNodeDuring("sleep sleeper", image());
         killNodeDuring("sleep sleeper", image().resolve("sleep.json"));
         cli("sleep sleeper").ok();
-        killNodeDuring("wake sleeper", pair.first().vmFolder(VM).resolve("nbd.sock"));
+        killNodeDuring("wake sleeper", pair.first().vmDirectory(VM).resolve("nbd.sock"));
 
         cli("sleep sleeper").ok();
         Files.writeString(image().resolve("saved/state"), "damaged");

@@ -10,7 +10,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.bench.vmm.BenchPrograms;
 import dev.stardust.chunk.manifest.PageRuns;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashSet;
@@ -292,10 +292,10 @@ class PortableSnapshotTest {
 
     @Test
     @Tag("soak")
-    void scheduleKeepsItsNewestSnapshotsAndDiffShowsChanges(@TempDir Path folder) throws Exception {
+    void scheduleKeepsItsNewestSnapshotsAndDiffShowsChanges(@TempDir Path dir) throws Exception {
         String vm = "name: timed\nvms: [{name: timed, image: busybox, memory: 128MiB, hypervisor: "
                 + PortableNodes.HYPERVISOR + ", networks: [{type: nat}]," + " command: [sleep, '1000']%s}]";
-        Path file = Files.writeString(folder.resolve("timed.yaml"), vm.formatted(""));
+        Path file = Files.writeString(dir.resolve("timed.yaml"), vm.formatted(""));
         pair.cli().run("deploy", file.toString()).ok();
         pair.shell("timed", "cd /root; echo one >changed; echo two >gone; echo same >same; touch /run/memory");
         pair.cli()
@@ -415,10 +415,10 @@ class PortableSnapshotTest {
     }
 
     @Test
-    void pruneKeepsWhatIsNeededAndANamesakeInheritsNoSnapshots(@TempDir Path folder) throws Exception {
+    void pruneKeepsWhatIsNeededAndANamesakeInheritsNoSnapshots(@TempDir Path dir) throws Exception {
         Cli cli = pair.cli();
         Path file = Files.writeString(
-                folder.resolve("heir.yaml"),
+                dir.resolve("heir.yaml"),
                 "name: heir\nvms: [{name: heir, memory: 32MiB, restart: always, restartFrom: snapshot, snapshots: {every: 1d}}]");
         cli.run("deploy", file.toString()).ok();
         for (String name : List.of("gold", "needed", "old", "last")) {

@@ -24,9 +24,9 @@ class PortableStateTest {
 
     @Test
     @Timeout(240)
-    void workDeferredByAQuickBootIsDoneLater(PortableNodes pair, @TempDir Path folder) throws Exception {
+    void workDeferredByAQuickBootIsDoneLater(PortableNodes pair, @TempDir Path directory) throws Exception {
         Path file = Files.writeString(
-                folder.resolve("quick.yaml"),
+                directory.resolve("quick.yaml"),
                 """
                 name: quick
                 vms:
@@ -52,14 +52,15 @@ class PortableStateTest {
     @ParameterizedTest
     @ValueSource(strings = {"qemu", "kvm"})
     @Timeout(240)
-    void aMultibootKernelFindsItsModules(String hypervisor, PortableNodes pair, @TempDir Path folder) throws Exception {
+    void aMultibootKernelFindsItsModules(String hypervisor, PortableNodes pair, @TempDir Path directory)
+            throws Exception {
         if (hypervisor.equals("kvm")) {
             HostDevices.assumeKvm();
         }
-        String kernel = MultibootGuest.build(folder).toString();
-        Path one = Files.writeString(folder.resolve("module one"), "the first module");
-        Path two = Files.writeString(folder.resolve("two"), "the second module");
-        String bundle = folder.resolve("multi.smolmachine").toString();
+        String kernel = MultibootGuest.build(directory).toString();
+        Path one = Files.writeString(directory.resolve("module one"), "the first module");
+        Path two = Files.writeString(directory.resolve("two"), "the second module");
+        String bundle = directory.resolve("multi.smolmachine").toString();
         pair.cli()
                 .run(
                         "run",

@@ -6,9 +6,9 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.External;
-import dev.stardust.chunk.file.Tool;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.chunk.store.file.Tool;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -130,9 +130,9 @@ class PortableVolumeTest {
     }
 
     @Test
-    void volumeIsImportedSnapshottedClonedResizedAndRestored(@TempDir Path folder) throws Exception {
+    void volumeIsImportedSnapshottedClonedResizedAndRestored(@TempDir Path directory) throws Exception {
         Cli cli = pair.cli();
-        Path tree = Files.createDirectory(folder.resolve("tree"));
+        Path tree = Files.createDirectory(directory.resolve("tree"));
         Files.writeString(tree.resolve("fact"), "imported\n");
         cli.run("volume", "import", "books", tree.toString(), "--size", "256M").ok();
         hold("writer", "books:/data", pair.first());
@@ -162,9 +162,9 @@ class PortableVolumeTest {
                 .ok();
         cli.run("volume", "reset", "--forget", "books").ok();
         cli.run("volume", "rm", "books@1", "books@2").ok();
-        assertEquals("last\n", exportedFact("far", folder));
-        assertEquals("imported\n", exportedFact("books", folder));
-        Path cut = folder.resolve("books");
+        assertEquals("last\n", exportedFact("far", directory));
+        assertEquals("imported\n", exportedFact("books", directory));
+        Path cut = directory.resolve("books");
         External.run(60, List.of("truncate", "-s", "3M", cut.toString()));
         cli.fed(cut, "volume", "import", "cut", "-")
                 .refused(6, "is truncated (cut short)", "ends before its file system does");
@@ -179,8 +179,8 @@ class PortableVolumeTest {
         cli.run("volume", "rm", "far", "far@1").ok();
     }
 
-    private static String exportedFact(String volume, Path folder) throws Exception {
-        String file = folder.resolve(volume).toString();
+    private static String exportedFact(String volume, Path directory) throws Exception {
+        String file = directory.resolve(volume).toString();
         pair.cli().run("volume", "export", volume, file).ok();
         External.run(60, List.of(Tool.ofSystem("e2fsck"), "-fn", file));
         return External.run(60, List.of(Tool.ofSystem("debugfs"), "-R", "cat /fact", file))

@@ -13,10 +13,10 @@ import dev.stardust.chaos.s3.FaultProxy;
 import dev.stardust.chaos.s3.FaultProxy.Fault;
 import dev.stardust.chaos.s3.S3Server;
 import dev.stardust.chaos.web.Nginx;
-import dev.stardust.chunk.distribution.DistributionException;
-import dev.stardust.chunk.distribution.Site;
-import dev.stardust.chunk.file.Tool;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.chunk.registry.published.DistributionException;
+import dev.stardust.chunk.registry.published.Site;
+import dev.stardust.chunk.store.file.Tool;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.File;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -51,7 +51,7 @@ class PublishedImagesTest {
     private final Teardown teardown = new Teardown();
     private final byte[] data = new byte[12 << 20];
     private PortableNodes pair;
-    private Path folder;
+    private Path directory;
     private Nginx nginx;
     private FaultProxy proxy;
     private LocalCluster nodes;
@@ -61,14 +61,14 @@ class PublishedImagesTest {
     @BeforeEach
     void publish(PortableNodes given) throws Exception {
         pair = given;
-        folder = Files.createTempDirectory("stardust-published-");
-        teardown.add(() -> LocalCluster.deleteTree(folder));
-        nginx = teardown.add(new Nginx(folder.resolve("nginx"), ""));
+        directory = Files.createTempDirectory("stardust-published-");
+        teardown.add(() -> LocalCluster.deleteTree(directory));
+        nginx = teardown.add(new Nginx(directory.resolve("nginx"), ""));
         proxy = teardown.add(new FaultProxy(nginx.port()));
         url = proxy.endpoint() + "/app";
         new Random(37).nextBytes(data);
         Path archive = ContainerArchive.write(
-                folder.resolve("app.tar"),
+                directory.resolve("app.tar"),
                 "{\"Cmd\":[\"sleep\",\"1000\"],\"Env\":[\"COLOR=blue\"],\"WorkingDir\":\"/srv\"}",
                 layer -> {
                     TarArchiveEntry entry = new TarArchiveEntry("srv/data");
@@ -81,13 +81,13 @@ class PublishedImagesTest {
                 .run("image", "import", "--name", "published", archive.toString())
                 .ok();
         teardown.add(() -> pair.cli().run("image", "rm", "published"));
-        pair.cli().run("bundle", "keygen", folder + "/alice").ok();
+        pair.cli().run("bundle", "keygen", directory + "/alice").ok();
         pair.cli()
                 .run(
                         "image",
                         "push",
                         "--sign",
-                        folder + "/alice",
+                        directory + "/alice",
                         "--name",
                         "app",
                         "published",
@@ -102,7 +102,7 @@ class PublishedImagesTest {
 
     private void form(int hosts, String... options) throws IOException {
         nodes = teardown.add(new LocalCluster(
-                folder,
+                directory,
                 Stream.concat(Stream.of("--lazy-from-mib", "8"), Stream.of(options))
                         .toList()));
         int ports = LocalCluster.freePortBase(hosts);
@@ -112,7 +112,7 @@ class PublishedImagesTest {
         nodes.form(LIMIT_MS);
         there = Cli.of(nodes, nodes.member("else-0"));
         // Only the image of a trusted signer loads lazily.
-        Files.copy(folder.resolve("alice.pub"), trustedSigners());
+        Files.copy(directory.resolve("alice.pub"), trustedSigners());
     }
 
     private Path trustedSigners() {
@@ -152,7 +152,7 @@ class PublishedImagesTest {
         there.run("run", "--trusted-only", url).refused(125, "does not trust");
         there.run("image", "pull", url + "x").refused(3, "no published image appx");
         there.run("image", "pull", "--no-boot", url).refused(2, "only to registries");
-        Files.copy(folder.resolve("alice.pub"), trustedSigners());
+        Files.copy(directory.resolve("alice.pub"), trustedSigners());
 
         String withheld = withholdBlob();
         String notes = there.run("run", "-d", "--name", "lazy", "--trusted-only", url)
@@ -194,7 +194,7 @@ class PublishedImagesTest {
                         "import",
                         "--name",
                         "newer",
-                        Files.write(folder.resolve("newer"), Arrays.copyOf(data, 1 << 16))
+                        Files.write(directory.resolve("newer"), Arrays.copyOf(data, 1 << 16))
                                 .toString())
                 .ok();
         there.run("image", "push", "--name", "app", "newer", nginx.root().toString())
@@ -215,7 +215,7 @@ class PublishedImagesTest {
         byte[] content = Files.readAllBytes(nginx.root().resolve(blob));
         assertEquals(Optional.of(new Site.Part(5, ByteBuffer.wrap(content, 5, 1000))), site.read(blob, 5, 1000));
         assertTrue(site.has(blob, content.length));
-        Files.createSymbolicLink(nginx.root().resolve("names/link.json"), folder.resolve("alice.pub"));
+        Files.createSymbolicLink(nginx.root().resolve("names/link.json"), directory.resolve("alice.pub"));
         for (String path : List.of("recent.json", "names/link.json", "blobs/", "blobs/../recent.json")) {
             assertEquals(Optional.empty(), site.read(path, 10), path);
         }
@@ -346,7 +346,7 @@ class PublishedImagesTest {
         there.run("image", "pull", url).refused(6, "certs.d");
         there.run("image", "warm", url).refused(6, "certs.d");
         Files.copy(
-                folder.resolve("ca.crt"),
+                directory.resolve("ca.crt"),
                 Files.createDirectories(home.resolve("certs.d/" + server)).resolve("ca.crt"));
         there.run("image", "warm", url).ok();
 
@@ -375,16 +375,16 @@ class PublishedImagesTest {
         createCertificate(
                 "server",
                 "-CA",
-                folder + "/ca.crt",
+                directory + "/ca.crt",
                 "-CAkey",
-                folder + "/ca.key",
+                directory + "/ca.key",
                 "-addext",
                 "subjectAltName=IP:127.0.0.1",
                 "-addext",
                 "basicConstraints=CA:FALSE");
         String server = "127.0.0.1:" + LocalCluster.freePortBase(1);
         teardown.add(new Nginx(
-                folder.resolve("tls"),
+                directory.resolve("tls"),
                 "listen " + server + " ssl; ssl_certificate ../server.crt; ssl_certificate_key ../server.key;"
                         + " location / { proxy_pass " + proxy.endpoint() + "; }"));
         return server;
@@ -392,7 +392,7 @@ class PublishedImagesTest {
 
     private void createCertificate(String name, String... options) throws IOException {
         List<String> command = new ArrayList<>(List.of("openssl", "req", "-x509", "-nodes", "-newkey", "rsa:2048"));
-        Path file = folder.resolve(name);
+        Path file = directory.resolve(name);
         command.addAll(List.of("-subj", "/CN=" + name, "-keyout", file + ".key", "-out", file + ".crt"));
         command.addAll(List.of(options));
         Tool.run("openssl", "creating a certificate", command);

@@ -7,10 +7,10 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.bench.Qmp;
-import dev.stardust.vm.agent.Execution;
-import dev.stardust.vm.agent.ExitStatus;
-import dev.stardust.vm.agent.GuestAgent;
-import dev.stardust.vm.agent.GuestCommand;
+import dev.stardust.vm.guest.agent.Execution;
+import dev.stardust.vm.guest.agent.ExitStatus;
+import dev.stardust.vm.guest.agent.GuestAgent;
+import dev.stardust.vm.guest.agent.GuestCommand;
 import java.io.IOException;
 import java.net.SocketException;
 import java.net.StandardProtocolFamily;
@@ -34,23 +34,23 @@ final class QemuGuest implements AutoCloseable {
      */
     static final String ALLOW_CPU_GAPS = "possible_cpus=9";
 
-    private final Path folder;
+    private final Path directory;
     private final Process process;
     private final long startedNs = System.nanoTime();
 
-    private QemuGuest(Path folder, Process process) {
-        this.folder = folder;
+    private QemuGuest(Path directory, Process process) {
+        this.directory = directory;
         this.process = process;
     }
 
     /**
      * Starts a guest.
      *
-     * @param folder an empty directory for its sockets and serial log
+     * @param directory an empty directory for its sockets and serial log
      * @param root the root disk, which is not modified
      * @param options further options for QEMU
      */
-    static QemuGuest start(Path folder, Path kernel, Path initrd, Path root, String commandLine, String... options)
+    static QemuGuest start(Path directory, Path kernel, Path initrd, Path root, String commandLine, String... options)
             throws IOException {
         List<String> command = new ArrayList<>(List.of("qemu-system-x86_64", "-M", "q35,accel=tcg", "-cpu", "qemu64"));
         command.addAll(List.of("-m", "192", "-nodefaults", "-display", "none", "-no-reboot"));
@@ -59,25 +59,26 @@ final class QemuGuest implements AutoCloseable {
                 "-append", "console=ttyS0 quiet loglevel=1 panic=-1 cryptomgr.notests no_timer_check " + commandLine));
         command.addAll(List.of("-drive", "file=" + root + ",if=virtio,format=raw,snapshot=on"));
         command.addAll(List.of("-device", "virtio-serial-pci"));
-        command.addAll(List.of("-chardev", "socket,id=agent,server=on,wait=off,path=" + folder.resolve("agent.sock")));
+        command.addAll(
+                List.of("-chardev", "socket,id=agent,server=on,wait=off,path=" + directory.resolve("agent.sock")));
         command.addAll(List.of("-device", "virtserialport,chardev=agent,name=dev.stardust.agent"));
         command.addAll(List.of("-device", "virtio-rng-pci", "-device", "virtio-net-pci,netdev=net"));
         command.addAll(List.of("-netdev", "user,id=net"));
-        command.addAll(List.of("-serial", "file:" + folder.resolve("serial.log")));
-        command.addAll(List.of("-qmp", "unix:" + folder.resolve("qmp.sock") + ",server=on,wait=off"));
+        command.addAll(List.of("-serial", "file:" + directory.resolve("serial.log")));
+        command.addAll(List.of("-qmp", "unix:" + directory.resolve("qmp.sock") + ",server=on,wait=off"));
         command.addAll(List.of(options));
         Process process = new ProcessBuilder(command)
                 .redirectErrorStream(true)
-                .redirectOutput(folder.resolve("qemu.log").toFile())
+                .redirectOutput(directory.resolve("qemu.log").toFile())
                 .start();
-        return new QemuGuest(folder, process);
+        return new QemuGuest(directory, process);
     }
 
     /** Connects to its agent, once it is ready. */
     GuestAgent connect() throws Exception {
-        SocketChannel channel = listening(folder.resolve("agent.sock"));
+        SocketChannel channel = listening(directory.resolve("agent.sock"));
         try {
-            return await(GuestAgent.connect(channel, folder.getFileName().toString(), LIMIT_S * 1000));
+            return await(GuestAgent.connect(channel, directory.getFileName().toString(), LIMIT_S * 1000));
         } catch (IOException e) {
             throw new IOException(e.getMessage() + "\n" + serial(), e);
         }
@@ -105,13 +106,13 @@ final class QemuGuest implements AutoCloseable {
 
     private void requireTime(String otherwise) throws IOException {
         if (ageS() > LIMIT_S || !process.isAlive()) {
-            throw new IOException(otherwise + ": " + Files.readString(folder.resolve("qemu.log")) + serial());
+            throw new IOException(otherwise + ": " + Files.readString(directory.resolve("qemu.log")) + serial());
         }
     }
 
     /** Returns the serial log. */
     String serial() throws IOException {
-        Path log = folder.resolve("serial.log");
+        Path log = directory.resolve("serial.log");
         return Files.exists(log) ? Files.readString(log, java.nio.charset.StandardCharsets.ISO_8859_1) : "";
     }
 
@@ -120,7 +121,7 @@ final class QemuGuest implements AutoCloseable {
         eventually(Duration.ofSeconds(LIMIT_S), "the serial log has " + text, () -> {
             boolean runs = process.isAlive();
             boolean printed = serial().contains(text);
-            assertTrue(printed || runs, Files.readString(folder.resolve("qemu.log")) + serial());
+            assertTrue(printed || runs, Files.readString(directory.resolve("qemu.log")) + serial());
             return printed;
         });
     }
@@ -143,7 +144,7 @@ final class QemuGuest implements AutoCloseable {
     }
 
     private JsonNode execute(String command, Map<String, Object> arguments) throws IOException {
-        try (Qmp qmp = new Qmp(folder.resolve("qmp.sock"))) {
+        try (Qmp qmp = new Qmp(directory.resolve("qmp.sock"))) {
             return qmp.execute(command, arguments);
         }
     }
@@ -154,7 +155,7 @@ final class QemuGuest implements AutoCloseable {
             throw new IOException("the guest still runs after " + limitS + " s: " + serial());
         }
         if (process.exitValue() != 0) {
-            throw new IOException("QEMU failed: " + Files.readString(folder.resolve("qemu.log")));
+            throw new IOException("QEMU failed: " + Files.readString(directory.resolve("qemu.log")));
         }
     }
 

@@ -20,8 +20,8 @@ import dev.stardust.hypervisor.memory.GuestMemory;
 import dev.stardust.hypervisor.memory.TouchedPages;
 import dev.stardust.hypervisor.ratelimit.Rate;
 import dev.stardust.hypervisor.ratelimit.RateLimit;
-import dev.stardust.vm.device.Nic;
-import dev.stardust.vm.qemu.QemuPart;
+import dev.stardust.vm.spec.device.Nic;
+import dev.stardust.vm.spec.device.QemuPart;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
@@ -198,7 +198,7 @@ class QemuHotplugTest {
         try {
             eventually("virtiofsd listens", () -> Files.exists(socket));
             vm.machine.startDirtyLog();
-            attach(new dev.stardust.vm.device.SharedFolder("fs0", "fs.sock").ofQemu());
+            attach(new dev.stardust.vm.spec.device.SharedDirectory("fs0", "fs.sock").ofQemu());
             assertTrue(vm.machine.logsByHash());
             vm.await("mount -t virtiofs fs0 /mnt");
             resize(0, 128);

@@ -8,9 +8,9 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.lab.LabCache;
 import dev.stardust.chaos.lab.LabLinux;
-import dev.stardust.vm.agent.GuestAgent;
-import dev.stardust.vm.agent.GuestCommand;
-import dev.stardust.vm.initramfs.Initramfs;
+import dev.stardust.vm.boot.initramfs.Initramfs;
+import dev.stardust.vm.guest.agent.GuestAgent;
+import dev.stardust.vm.guest.agent.GuestCommand;
 import dev.stardust.vm.spec.DeploymentSpec;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -50,7 +50,7 @@ class QuickBootTest {
         linux = LabLinux.prepare(LabCache.ofUser());
         root = work.resolve("root");
         initrd = work.resolve("initrd");
-        Initramfs.own(linux.modules().folder(), false, initrd);
+        Initramfs.own(linux.modules().directory(), false, initrd);
     }
 
     private QemuGuest boot(String option) throws Exception {

@@ -7,7 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.stardust.chaos.Cli;
-import dev.stardust.ops.build.CloudKernel;
+import dev.stardust.ops.tools.build.CloudKernel;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

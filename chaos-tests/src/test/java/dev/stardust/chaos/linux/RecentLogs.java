@@ -1,8 +1,8 @@
 package dev.stardust.chaos.linux;
 
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
+import dev.stardust.vm.platform.DataLayout;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

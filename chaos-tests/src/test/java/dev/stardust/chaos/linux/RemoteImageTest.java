@@ -10,10 +10,10 @@ import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.lab.LabCache;
 import dev.stardust.chaos.lab.LabLinux;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.ops.demo.ProcessTable;
-import dev.stardust.ops.local.FreePorts;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.ProcessTable;
+import dev.stardust.ops.setup.local.FreePorts;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
@@ -56,7 +56,7 @@ class RemoteImageTest {
     private static final String WAITING = "waiting for disk data from other hosts";
 
     @TempDir(cleanup = CleanupMode.ON_SUCCESS)
-    static Path folder;
+    static Path directory;
 
     private static LocalCluster nodes;
     private static Member source;
@@ -67,7 +67,7 @@ class RemoteImageTest {
     /** The other hosts join after the import, so the image's chunks stay on the first host. */
     @BeforeAll
     static void importBeforeTheOthersJoin() throws Exception {
-        nodes = new LocalCluster(folder);
+        nodes = new LocalCluster(directory);
         int ports = LocalCluster.freePortBase(3);
         source = nodes.add("node-1", "127.0.0.1", ports, command -> Stream.concat(
                         Stream.of("env", "STARDUST_COPY_MIBS=0"), command.stream())
@@ -80,8 +80,8 @@ class RemoteImageTest {
         nodes.awaitState(source, "member", LIMIT_MS);
         Cli there = Cli.of(nodes, source);
         there.run("image", "build", "busybox").ok(); // The build above also imports a kernel.
-        Path image = folder.resolve("distant.raw");
-        GuestDisk.make(LabLinux.prepare(LabCache.ofUser()), folder, image);
+        Path image = directory.resolve("distant.raw");
+        GuestDisk.make(LabLinux.prepare(LabCache.ofUser()), directory, image);
         append(image);
         there.run("image", "import", image.toString(), "--boot").ok();
         Files.delete(image);

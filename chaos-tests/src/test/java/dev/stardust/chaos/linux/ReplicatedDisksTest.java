@@ -5,8 +5,8 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Operator;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -96,7 +96,7 @@ class ReplicatedDisksTest {
     /** Starts a killed host, and waits until it has given up its copy of a VM. */
     private static void revive(Member host, String vm) throws IOException {
         hosts.startAll();
-        eventually(host.name() + " has removed its copy of " + vm, () -> Files.notExists(host.vmFolder(vm)));
+        eventually(host.name() + " has removed its copy of " + vm, () -> Files.notExists(host.vmDirectory(vm)));
     }
 
     private static void gather(String vm, String beside) throws Exception {

@@ -20,7 +20,7 @@ final class SharedCluster implements ParameterResolver, TestExecutionExceptionHa
         Operator user();
 
         default boolean isClosed() {
-            return Files.notExists(user().nodes().folder());
+            return Files.notExists(user().nodes().directory());
         }
 
         @Override

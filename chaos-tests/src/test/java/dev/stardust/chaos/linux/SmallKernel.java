@@ -3,7 +3,7 @@ package dev.stardust.chaos.linux;
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.lab.LabCache;
 import dev.stardust.chaos.lab.LabLinux;
-import dev.stardust.chunk.file.TemporaryDirectory;
+import dev.stardust.chunk.store.file.TemporaryDirectory;
 import java.io.IOException;
 import java.nio.file.Path;
 

@@ -23,7 +23,7 @@ record Sqlite(Operator user, String vm, String database, String files) {
     /** Imports this machine's sqlite3 and busybox as the image "sqlite". */
     static void loadImage(Operator user) throws Exception {
         Path program = External.find("sqlite3").orElseThrow(() -> new AssertionError("install the package sqlite3"));
-        Path directory = user.nodes().folder();
+        Path directory = user.nodes().directory();
         List<Path> files =
                 new ArrayList<>(SharedLibraries.of(List.of(program), directory).values());
         files.add(program);

@@ -62,21 +62,21 @@ class SystemsTest {
     }
 
     @Test
-    void committedSystemBootsOnLayers(@TempDir Path folder) throws Exception {
+    void committedSystemBootsOnLayers(@TempDir Path directory) throws Exception {
         String name = "systemd";
         String isUp = "systemctl is-active multi-user.target";
         importImage(name, "--boot");
         pair.cli()
                 .run(
                         "deploy",
-                        Files.writeString(folder.resolve("vm.yaml"), SYSTEM.formatted(name, ""))
+                        Files.writeString(directory.resolve("vm.yaml"), SYSTEM.formatted(name, ""))
                                 .toString())
                 .ok();
         awaitAgent();
         pair.cli().runLong("commit", "system", "of-layered-" + name).ok();
         pair.remove("system");
 
-        systemBootsWithItsOwnInitAndKeepsItsData("layered-" + name, isUp, folder);
+        systemBootsWithItsOwnInitAndKeepsItsData("layered-" + name, isUp, directory);
 
         pair.shell("system", "grep ' / overlay ' /proc/mounts");
         pair.cli().runLong("commit", "system", "of-twice-" + name).ok();
@@ -90,7 +90,7 @@ class SystemsTest {
         "fedora-like, systemctl is-active multi-user.target && test -d /boot/loader",
         "arch-like, systemctl is-active multi-user.target"
     })
-    void systemBootsWithItsOwnInitAndKeepsItsData(String name, String isUp, @TempDir Path folder) throws Exception {
+    void systemBootsWithItsOwnInitAndKeepsItsData(String name, String isUp, @TempDir Path directory) throws Exception {
         importImage(name, "--boot");
         boolean seeded = name.equals("cloud");
         if (seeded) {
@@ -98,7 +98,9 @@ class SystemsTest {
         }
         String vm = SYSTEM.formatted(name, seeded ? "{image: of-seed, readonly: true}" : "");
         pair.cli()
-                .run("deploy", Files.writeString(folder.resolve("vm.yaml"), vm).toString())
+                .run(
+                        "deploy",
+                        Files.writeString(directory.resolve("vm.yaml"), vm).toString())
                 .ok();
         awaitAgent();
         pair.shell("system", "echo early >/root/said");
@@ -119,11 +121,14 @@ class SystemsTest {
 
     @ParameterizedTest
     @CsvSource({"sysvinit, runlevel | grep 2", "arch-like, systemctl is-active multi-user.target"})
-    void systemKeepsItsPersistentMemoryAndUnmountsIt(String name, String isUp, @TempDir Path folder) throws Exception {
+    void systemKeepsItsPersistentMemoryAndUnmountsIt(String name, String isUp, @TempDir Path directory)
+            throws Exception {
         importImage(name, "--boot");
         String vm = SYSTEM.formatted(name, "").replace("disks: []", "persistentMemory: {size: 16MiB}");
         pair.cli()
-                .run("deploy", Files.writeString(folder.resolve("vm.yaml"), vm).toString())
+                .run(
+                        "deploy",
+                        Files.writeString(directory.resolve("vm.yaml"), vm).toString())
                 .ok();
         awaitAgent();
         pair.shell("system", "echo early >/run/persistent/said");

@@ -1,8 +1,8 @@
 package dev.stardust.chaos.linux;
 
 import dev.stardust.chaos.Operator;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.nio.file.Files;
 
@@ -63,6 +63,6 @@ record ThreeHosts(LocalCluster nodes, Operator user) implements SharedCluster.Ho
     @Override
     public void close() {
         nodes.close();
-        LocalCluster.deleteTree(nodes.folder());
+        LocalCluster.deleteTree(nodes.directory());
     }
 }

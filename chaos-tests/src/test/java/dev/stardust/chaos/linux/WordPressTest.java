@@ -8,7 +8,7 @@ import com.fasterxml.jackson.databind.ObjectMapper;
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.Operator;
 import dev.stardust.cluster.background.Background;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -97,8 +97,8 @@ class WordPressTest {
             site = "http://" + user.at().address() + ":8080";
             user.out("cluster set rebalance off");
             SmallKernel.buildBusybox(cli);
-            DebianServers.load(cli, user.nodes().folder());
-            file = user.nodes().folder().resolve("compose.yaml");
+            DebianServers.load(cli, user.nodes().directory());
+            file = user.nodes().directory().resolve("compose.yaml");
             deploy(1);
             String installed = stardust("deployment", "run", "blog", "web", "php", "set-up.php");
             String password = installed

@@ -6,9 +6,9 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.lab.LabCache;
-import dev.stardust.ops.build.DebianPackages;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.vm.catalog.Json;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.tools.build.DebianPackages;
+import dev.stardust.vm.state.Json;
 import java.io.IOException;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
@@ -25,7 +25,7 @@ final class Prometheus implements AutoCloseable {
 
     /** Scrapes the nodes with the example configuration. The cluster's directory must contain authority.pem. */
     Prometheus(LocalCluster nodes, String token) throws IOException {
-        Path directory = nodes.folder();
+        Path directory = nodes.directory();
         List<String> targets = nodes.members().stream()
                 .map(node -> "'127.0.0.1:" + node.portBase() + "'")
                 .toList();

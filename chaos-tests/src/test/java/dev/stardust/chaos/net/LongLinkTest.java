@@ -23,12 +23,13 @@ class LongLinkTest {
     private static final int DATAGRAM_BYTES = 1440;
 
     @TempDir
-    private Path folder;
+    private Path directory;
 
     /** The driver's threads inherit the namespace. */
     private AeronDriver driverIn(Network.Namespace host) throws Exception {
         return NamespaceThread.start(
-                        host, () -> AeronDriver.start(folder.resolve(host.name()), DATAGRAM_BYTES, Sockets::setOption))
+                        host,
+                        () -> AeronDriver.start(directory.resolve(host.name()), DATAGRAM_BYTES, Sockets::setOption))
                 .get();
     }
 
@@ -38,9 +39,9 @@ class LongLinkTest {
                 AeronDriver near = driverIn(link.first());
                 AeronDriver far = driverIn(link.second());
                 StreamTransport source =
-                        StreamTransport.connect(near.folder(), link.first().address() + ":7703");
+                        StreamTransport.connect(near.directory(), link.first().address() + ":7703");
                 StreamTransport target =
-                        StreamTransport.connect(far.folder(), link.second().address() + ":7703");
+                        StreamTransport.connect(far.directory(), link.second().address() + ":7703");
                 StreamReceiver receiver = target.openReceiver();
                 StreamSender sender = source.openSender(receiver.session())) {
             FrameHandler accept = (buffer, offset, length) -> true;

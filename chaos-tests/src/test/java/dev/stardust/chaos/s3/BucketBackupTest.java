@@ -12,7 +12,7 @@ import dev.stardust.chaos.linux.ContainerRequirements;
 import dev.stardust.chaos.linux.DaxImage;
 import dev.stardust.chaos.s3.FaultProxy.Fault;
 import dev.stardust.ops.apiclient.ApiClient;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import dev.stardust.ops.resource.Buckets;
 import java.io.RandomAccessFile;
 import java.net.URLEncoder;

@@ -5,9 +5,9 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.stardust.chaos.Operator;
 import dev.stardust.chaos.jvm.JvmCluster;
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.GuestLog;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.File;
 import java.io.IOException;
 import java.io.RandomAccessFile;
@@ -51,7 +51,7 @@ final class BucketCluster implements AutoCloseable {
         int ports = LocalCluster.freePortBase(hosts);
         for (int i = 0; i < hosts; i++) {
             Member member = nodes.add(
-                    nodes.folder().getFileName() + "-" + (i + 1), "127.0.0.1", ports + 10 * i, command -> Stream.of(
+                    nodes.directory().getFileName() + "-" + (i + 1), "127.0.0.1", ports + 10 * i, command -> Stream.of(
                                     List.of("env"), settings, command)
                             .flatMap(List::stream)
                             .toList());
@@ -84,7 +84,7 @@ final class BucketCluster implements AutoCloseable {
 
     void importImage(String name, int mib) throws Exception {
         out("image import --name " + name + " "
-                + Files.write(nodes.folder().resolve(name + ".raw"), content(name, mib)));
+                + Files.write(nodes.directory().resolve(name + ".raw"), content(name, mib)));
     }
 
     /** Damages all copies of one chunk of an image. */

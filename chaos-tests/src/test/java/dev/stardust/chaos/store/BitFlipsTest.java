@@ -13,13 +13,13 @@ class BitFlipsTest {
     private static final int FLIPS = 60;
 
     @TempDir
-    Path folder;
+    Path directory;
 
     @Test
     void noFlippedBitOfAStoreGoesUnnoticed() throws Exception {
         long seed = System.nanoTime();
         System.out.println("BitFlipsTest: seed " + seed);
-        BitFlips flips = new BitFlips(folder, new Random(seed));
+        BitFlips flips = new BitFlips(directory, new Random(seed));
         Map<BitFlips.Outcome, Integer> outcomes = new EnumMap<>(BitFlips.Outcome.class);
         for (int i = 0; i < FLIPS; i++) {
             outcomes.merge(flips.flip(), 1, Integer::sum);

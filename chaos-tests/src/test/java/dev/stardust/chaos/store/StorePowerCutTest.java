@@ -17,13 +17,13 @@ class StorePowerCutTest {
     private static final int MOST_ROUNDS_UNSYNCED = 4;
 
     @TempDir
-    Path folder;
+    Path directory;
 
     private final long seed = System.nanoTime();
 
     @Test
     void aStoreThatForgetsToSyncItsSegmentsIsCaught() throws Exception {
-        try (PowerCuts cuts = new PowerCuts("store-unsynced", folder, new Random(seed))) {
+        try (PowerCuts cuts = new PowerCuts("store-unsynced", directory, new Random(seed))) {
             boolean caught = false;
             for (int round = 0; round < MOST_ROUNDS_UNSYNCED && !caught; round++) {
                 caught = !cuts.round().isEmpty();

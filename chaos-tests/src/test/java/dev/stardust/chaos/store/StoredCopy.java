@@ -1,6 +1,6 @@
 package dev.stardust.chaos.store;
 
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.File;
 import java.io.IOException;
 import java.io.RandomAccessFile;

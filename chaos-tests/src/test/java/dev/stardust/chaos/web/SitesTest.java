@@ -9,21 +9,21 @@ import dev.stardust.chaos.s3.FaultProxy;
 import dev.stardust.chaos.s3.FaultProxy.Fault;
 import dev.stardust.chaos.s3.S3Server;
 import dev.stardust.chunk.chunk.ChunkId;
-import dev.stardust.chunk.distribution.DistributionException;
-import dev.stardust.chunk.distribution.Download;
-import dev.stardust.chunk.distribution.ImageAddress;
-import dev.stardust.chunk.distribution.ImageChunks;
-import dev.stardust.chunk.distribution.ImageManifest;
-import dev.stardust.chunk.distribution.Publisher;
-import dev.stardust.chunk.distribution.Repository;
-import dev.stardust.chunk.distribution.Site;
-import dev.stardust.chunk.distribution.WebSite;
-import dev.stardust.chunk.distribution.ZipSite;
 import dev.stardust.chunk.http.HttpAccess;
 import dev.stardust.chunk.manifest.ManifestFiles;
 import dev.stardust.chunk.manifest.Progress;
+import dev.stardust.chunk.registry.published.DistributionException;
+import dev.stardust.chunk.registry.published.Download;
+import dev.stardust.chunk.registry.published.ImageAddress;
+import dev.stardust.chunk.registry.published.ImageChunks;
+import dev.stardust.chunk.registry.published.ImageManifest;
+import dev.stardust.chunk.registry.published.Publisher;
+import dev.stardust.chunk.registry.published.Repository;
+import dev.stardust.chunk.registry.published.Site;
+import dev.stardust.chunk.registry.published.WebSite;
+import dev.stardust.chunk.registry.published.ZipSite;
 import dev.stardust.chunk.store.ChunkStore;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -48,7 +48,7 @@ class SitesTest {
     private static final int IMAGE_BYTES = 4 << 20;
 
     @TempDir
-    Path folder;
+    Path dir;
 
     private Nginx nginx;
     private ChunkStore origin;
@@ -58,7 +58,7 @@ class SitesTest {
     @BeforeEach
     void start() throws IOException {
         nginx = new Nginx(
-                folder.resolve("nginx"),
+                dir.resolve("nginx"),
                 """
                 location /private/ {
                   if ($http_authorization != "Bearer test") { return 401; }
@@ -67,11 +67,11 @@ class SitesTest {
                 location /loop/ { return 302 $uri; }
                 location /portal/ { return 200 "<html>"; }
                 """);
-        origin = ChunkStore.open(folder.resolve("origin"));
+        origin = ChunkStore.open(dir.resolve("origin"));
         byte[] content = new byte[IMAGE_BYTES];
         new Random(1).nextBytes(content);
         Arrays.fill(content, 0, 100_000, (byte) 1);
-        disk = ManifestFiles.store(origin, Files.write(folder.resolve("disk"), content));
+        disk = ManifestFiles.store(origin, Files.write(dir.resolve("disk"), content));
         chunks = ImageChunks.list(disk, List.of(), null, origin);
     }
 
@@ -108,7 +108,7 @@ class SitesTest {
     private long pull(Site site) throws IOException {
         Repository repository = new Repository(site);
         try (site;
-                ChunkStore store = ChunkStore.open(Files.createTempDirectory(folder, "store"))) {
+                ChunkStore store = ChunkStore.open(Files.createTempDirectory(dir, "store"))) {
             for (int i = 0; i < chunks.rest().size(); i++) {
                 if (i % 10 != 0) {
                     store.put(ByteBuffer.wrap(origin.fetch(chunks.rest().get(i))));
@@ -116,8 +116,8 @@ class SitesTest {
             }
             Download download = new Download(repository, manifest(repository), store);
             download.fetch(download.list(disk, List.of(), null).all(), Progress.NONE);
-            ManifestFiles.copy(store, disk, folder.resolve("copy"));
-            assertEquals(-1, Files.mismatch(folder.resolve("disk"), folder.resolve("copy")));
+            ManifestFiles.copy(store, disk, dir.resolve("copy"));
+            assertEquals(-1, Files.mismatch(dir.resolve("disk"), dir.resolve("copy")));
             return repository.receivedBytes();
         }
     }
@@ -131,8 +131,8 @@ class SitesTest {
             assertTrue(pull(site(location)) < IMAGE_BYTES * 0.15, location);
         }
         assertEquals(IMAGE_BYTES, (double) pull(site(nginx.url("no-ranges/images"))), IMAGE_BYTES * 0.2);
-        ZipSite.create(ImageAddress.parse(directory + "/app"), folder.resolve("zip"));
-        pull(new ZipSite(folder.resolve("zip")));
+        ZipSite.create(ImageAddress.parse(directory + "/app"), dir.resolve("zip"));
+        pull(new ZipSite(dir.resolve("zip")));
 
         Repository edge = new Repository(site(nginx.url("edge/images")));
         edge.warm(manifest(edge), false, Progress.NONE);

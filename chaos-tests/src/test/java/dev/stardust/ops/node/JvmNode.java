@@ -1,11 +1,11 @@
 package dev.stardust.ops.node;
 
 import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.kv.RaftKvStore;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.registry.RaftRegistry;
-import dev.stardust.ops.member.Settings;
-import dev.stardust.vm.worker.WorkerLauncher;
-import dev.stardust.vm.worker.WorkerOp;
+import dev.stardust.ops.setup.config.Settings;
+import dev.stardust.vm.worker.client.WorkerLauncher;
+import dev.stardust.vm.worker.server.WorkerOp;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -42,8 +42,8 @@ public final class JvmNode extends Process {
         return WorkerMain.ops();
     }
 
-    public synchronized RaftRegistry registry() {
-        return server.service().member().registry();
+    public synchronized RaftKvStore kvStore() {
+        return server.service().member().kvStore();
     }
 
     /** Stops the node as SIGTERM does, and waits for that. */
@@ -61,7 +61,7 @@ public final class JvmNode extends Process {
     public synchronized Process destroyForcibly() {
         try {
             if (server != null) {
-                registry().close();
+                kvStore().close();
             }
         } catch (ClusterException e) {
             LOG.info("the node is no member: {}", e.getMessage());

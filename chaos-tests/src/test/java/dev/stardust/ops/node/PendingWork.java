@@ -3,9 +3,9 @@ package dev.stardust.ops.node;
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Vms;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.RolloutEntry;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.RolloutEntry;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -30,7 +30,7 @@ public final class PendingWork {
         }
         first.get("/cluster").required("copying").forEach(copy -> pending.add("copying chunks: " + copy));
         Clusters.Backup state = first.ask(Clusters.BACKUP, null);
-        pending.addAll(in(StateEntries.of(state).picture(), first));
+        pending.addAll(in(StateEntries.of(state).clusterState(), first));
         for (ApiClient node : nodes) {
             node.get("/jobs?running=true").forEach(job -> pending.add("job " + job));
             if (node.ask(Clusters.BACKUP, null).revision() < state.revision()) {
@@ -40,18 +40,19 @@ public final class PendingWork {
         return pending;
     }
 
-    private static List<String> in(Picture picture, ApiClient node) {
+    private static List<String> in(ClusterState clusterState, ApiClient node) {
         List<String> pending = new ArrayList<>();
-        UNFINISHED.forEach(kind -> picture.all(kind).keySet().forEach(name -> pending.add(kind.key(name))));
-        picture.all(Kind.ROLLOUTS).forEach((name, rollout) -> {
+        UNFINISHED.forEach(kind -> clusterState.all(kind).keySet().forEach(name -> pending.add(kind.key(name))));
+        clusterState.all(Kind.ROLLOUTS).forEach((name, rollout) -> {
             if (rollout.state() == RolloutEntry.State.UPDATING || rollout.state() == RolloutEntry.State.ROLLING_BACK) {
                 pending.add("the update of " + name);
             }
         });
         node.get("/nodes").forEach(host -> {
             if (host.path("state").asText().equals("alive")) {
-                picture.namesUnder(Kind.LEFT_BEHIND, host.required("id").asText() + "/")
-                        .forEach(name -> pending.add(Kind.LEFT_BEHIND.key(name)));
+                clusterState
+                        .namesUnder(Kind.STALE_DISKS, host.required("id").asText() + "/")
+                        .forEach(name -> pending.add(Kind.STALE_DISKS.key(name)));
             }
         });
         return pending;

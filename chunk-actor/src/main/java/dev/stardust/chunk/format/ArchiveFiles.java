@@ -23,7 +23,7 @@ final class ArchiveFiles implements AutoCloseable {
     static final int MAX_JSON_BYTES = 4 << 20;
 
     /** The directory of the files; null if they are in a tar. */
-    private final Path folder;
+    private final Path directory;
 
     private final Spool spool;
 
@@ -31,13 +31,13 @@ final class ArchiveFiles implements AutoCloseable {
     /** An uncompressed tar, whose files are read in place; otherwise null. */
     private ImageFile plain;
 
-    private ArchiveFiles(Path folder, Spool spool) {
-        this.folder = folder;
+    private ArchiveFiles(Path directory, Spool spool) {
+        this.directory = directory;
         this.spool = spool;
     }
 
-    static ArchiveFiles ofFolder(Path folder) {
-        return new ArchiveFiles(folder, null);
+    static ArchiveFiles ofDirectory(Path directory) {
+        return new ArchiveFiles(directory, null);
     }
 
     /** Unpacks a tar. The spool is closed with this. */
@@ -102,9 +102,9 @@ final class ArchiveFiles implements AutoCloseable {
     }
 
     boolean has(String name) throws IOException {
-        return folder == null
+        return directory == null
                 ? ranges.containsKey(name)
-                : Files.isRegularFile(inFolder(name), LinkOption.NOFOLLOW_LINKS);
+                : Files.isRegularFile(inDirectory(name), LinkOption.NOFOLLOW_LINKS);
     }
 
     /**
@@ -118,8 +118,8 @@ final class ArchiveFiles implements AutoCloseable {
                     "the file '" + name + "' is missing from the container image, which is truncated or incomplete. "
                             + ImageFile.COPY_AGAIN);
         }
-        if (folder != null) {
-            return Files.newInputStream(inFolder(name), LinkOption.NOFOLLOW_LINKS);
+        if (directory != null) {
+            return Files.newInputStream(inDirectory(name), LinkOption.NOFOLLOW_LINKS);
         }
         return ranges.get(name).get();
     }
@@ -136,8 +136,8 @@ final class ArchiveFiles implements AutoCloseable {
         }
     }
 
-    private Path inFolder(String name) throws IOException {
-        return folder.resolve(MergedTree.normal(name));
+    private Path inDirectory(String name) throws IOException {
+        return directory.resolve(MergedTree.normal(name));
     }
 
     @Override

@@ -50,21 +50,21 @@ public final class ArchiveImage {
      * Creates an ext4 file system from an archive.
      *
      * @param image an existing empty file
-     * @param folder a directory for temporary files
+     * @param directory a directory for temporary files
      * @return the container configuration; empty if the archive is not a container image
      * @throws BadArchiveException if the archive is damaged or has paths outside its root
      */
-    public static Optional<ContainerConfig> make(Path archive, Path image, Path folder) throws IOException {
-        return make(archive, image, folder, Ext4.Shape.FITTING);
+    public static Optional<ContainerConfig> make(Path archive, Path image, Path directory) throws IOException {
+        return make(archive, image, directory, Ext4.Shape.FITTING);
     }
 
     /** Creates an ext4 file system with the given size and UUID from an archive. */
-    public static Optional<ContainerConfig> make(Path archive, Path image, Path folder, Ext4.Shape shape)
+    public static Optional<ContainerConfig> make(Path archive, Path image, Path directory, Ext4.Shape shape)
             throws IOException {
-        try (Spool spool = new Spool(folder, MAX_BYTES)) {
+        try (Spool spool = new Spool(directory, MAX_BYTES)) {
             MergedTree tree = new MergedTree();
-            Optional<ContainerConfig> config = read(archive, new TarLayer(tree, spool), folder);
-            new TreeDisk(tree, folder, shape).make(image);
+            Optional<ContainerConfig> config = read(archive, new TarLayer(tree, spool), directory);
+            new TreeDisk(tree, directory, shape).make(image);
             return config;
         }
     }
@@ -74,18 +74,19 @@ public final class ArchiveImage {
      *
      * @param spool receives the files' contents
      */
-    static MergedTree read(Path archive, Spool spool, Path folder) throws IOException {
+    static MergedTree read(Path archive, Spool spool, Path directory) throws IOException {
         MergedTree tree = new MergedTree();
-        read(archive, new TarLayer(tree, spool), folder);
+        read(archive, new TarLayer(tree, spool), directory);
         return tree;
     }
 
-    private static Optional<ContainerConfig> read(Path archive, TarLayer layers, Path folder) throws IOException {
+    private static Optional<ContainerConfig> read(Path archive, TarLayer layers, Path directory) throws IOException {
         if (Files.isDirectory(archive)) {
-            return Optional.of(new ContainerImage(archive.toString(), ArchiveFiles.ofFolder(archive)).applyTo(layers));
+            return Optional.of(
+                    new ContainerImage(archive.toString(), ArchiveFiles.ofDirectory(archive)).applyTo(layers));
         }
         if (isOfImage(archive)) {
-            try (ArchiveFiles files = unpacked(archive, folder)) {
+            try (ArchiveFiles files = unpacked(archive, directory)) {
                 return Optional.of(new ContainerImage(archive.toString(), files).applyTo(layers));
             }
         }
@@ -103,9 +104,9 @@ public final class ArchiveImage {
         }
     }
 
-    static ArchiveFiles unpacked(Path archive, Path folder) throws IOException {
+    static ArchiveFiles unpacked(Path archive, Path directory) throws IOException {
         try (InputStream tar = open(archive)) {
-            Spool spool = new Spool(folder, MAX_BYTES);
+            Spool spool = new Spool(directory, MAX_BYTES);
             return tar instanceof BufferedInputStream
                     ? ArchiveFiles.ofPlainTar(archive, spool)
                     : ArchiveFiles.ofTar(archive.toString(), tar, spool);

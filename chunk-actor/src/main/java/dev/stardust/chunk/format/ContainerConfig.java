@@ -39,7 +39,7 @@ public record ContainerConfig(
 
     private static final Pattern TEXT = Pattern.compile("[^\\x00]{0," + MAX_TEXT + "}");
     private static final Pattern VARIABLE = Pattern.compile("[^=\\p{Cntrl} ]{1,128}");
-    private static final Pattern FOLDER = Pattern.compile("/[^\\p{Cntrl}]{0,4000}");
+    private static final Pattern DIRECTORY = Pattern.compile("/[^\\p{Cntrl}]{0,4000}");
     private static final Pattern SIGNAL = Pattern.compile("[A-Za-z0-9+-]{1,12}");
     private static final Pattern USER = Pattern.compile("[A-Za-z0-9_.:-]{1,100}");
 
@@ -94,7 +94,7 @@ public record ContainerConfig(
                 command,
                 entrypoint,
                 variables,
-                in.text("WorkingDir", FOLDER),
+                in.text("WorkingDir", DIRECTORY),
                 in.text("User", USER),
                 in.text("StopSignal", SIGNAL));
     }

@@ -1,11 +1,11 @@
 package dev.stardust.chunk.format;
 
-import dev.stardust.chunk.file.TemporaryDirectory;
-import dev.stardust.chunk.file.Tool;
 import dev.stardust.chunk.manifest.DiskData;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.RawFile;
 import dev.stardust.chunk.store.FreeSpaceReserve;
+import dev.stardust.chunk.store.file.TemporaryDirectory;
+import dev.stardust.chunk.store.file.Tool;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -40,37 +40,37 @@ public final class DiskFile implements DiskData {
     @FunctionalInterface
     private interface Maker {
         /**
-         * Fills the existing empty file {@code raw}, using {@code folder} for temporary files. Returns the container
+         * Fills the existing empty file {@code raw}, using {@code directory} for temporary files. Returns the container
          * configuration if the source has one.
          */
-        Optional<ContainerConfig> make(Path source, Path raw, Path folder) throws IOException;
+        Optional<ContainerConfig> make(Path source, Path raw, Path directory) throws IOException;
     }
 
     /**
      * Opens a disk image of any supported format, a directory or an archive, compressed or not.
      *
-     * @param folder holds the converted raw copy until this is closed
+     * @param directory holds the converted raw copy until this is closed
      * @throws IOException if the source is not a disk; the message names its apparent type
      */
-    public static DiskFile open(Path source, Path folder) throws IOException {
-        return open(source, source.toString(), folder);
+    public static DiskFile open(Path source, Path directory) throws IOException {
+        return open(source, source.toString(), directory);
     }
 
     /** Opens a source, and calls it {@code name} in messages. */
-    public static DiskFile open(Path source, String name, Path folder) throws IOException {
-        return open(source, source, name, folder);
+    public static DiskFile open(Path source, String name, Path directory) throws IOException {
+        return open(source, source, name, directory);
     }
 
-    /** Opens a stream in any of these formats. It is copied to {@code folder} first, because the checks need random access. */
-    public static DiskFile open(InputStream source, String name, Path folder) throws IOException {
-        Path copy = Files.createTempFile(Files.createDirectories(folder), "stream-", "");
+    /** Opens a stream in any of these formats. It is copied to {@code directory} first, because the checks need random access. */
+    public static DiskFile open(InputStream source, String name, Path directory) throws IOException {
+        Path copy = Files.createTempFile(Files.createDirectories(directory), "stream-", "");
         try {
             WrappedDisk.copy(Path.of(name), source, copy, Manifest.MAX_SIZE_BYTES);
         } catch (IOException | RuntimeException e) {
             Files.deleteIfExists(copy);
             throw e;
         }
-        return open(copy, null, name, folder);
+        return open(copy, null, name, directory);
     }
 
     /** Opens a temporary file system that {@link Ext4} has just created. */
@@ -81,11 +81,11 @@ public final class DiskFile implements DiskData {
     }
 
     /** Opens {@code file}, which is deleted after use unless it is the user's {@code source}. */
-    private static DiskFile open(Path file, Path source, String name, Path folder) throws IOException {
+    private static DiskFile open(Path file, Path source, String name, Path directory) throws IOException {
         Path current = file;
         try {
             for (int i = 0; i < MAX_NESTING; i++) {
-                Path inner = WrappedDisk.unwrapped(current, folder);
+                Path inner = WrappedDisk.unwrapped(current, directory);
                 if (inner == null) {
                     break;
                 }
@@ -108,10 +108,10 @@ public final class DiskFile implements DiskData {
                 }
                 return new DiskFile(name, RawFile.open(current), current, !current.equals(source), null);
             }
-            Path copy = Files.createTempFile(Files.createDirectories(folder), "converted-", ".raw");
+            Path copy = Files.createTempFile(Files.createDirectories(directory), "converted-", ".raw");
             try {
                 boolean fromFiles = Files.isDirectory(current) || ArchiveImage.is(current);
-                ContainerConfig container = maker.make(current, copy, folder).orElse(null);
+                ContainerConfig container = maker.make(current, copy, directory).orElse(null);
                 DiskFile disk = new DiskFile(name, RawFile.open(copy), copy, true, container);
                 disk.createdFromFiles = fromFiles;
                 delete(current, source);
@@ -135,13 +135,13 @@ public final class DiskFile implements DiskData {
      *
      * @return this disk, or a new one that must be closed before this one
      */
-    public DiskFile forGuests(Path folder) throws IOException {
+    public DiskFile forGuests(Path directory) throws IOException {
         if (!WideSectors.is(path)) {
             return this;
         }
         Path copy = path;
         if (!temporary) {
-            copy = Files.createTempFile(Files.createDirectories(folder), "converted-", ".raw");
+            copy = Files.createTempFile(Files.createDirectories(directory), "converted-", ".raw");
         }
         try {
             if (!temporary) {
@@ -150,7 +150,7 @@ public final class DiskFile implements DiskData {
                         "to copy " + path,
                         List.of("cp", "--reflink=auto", "--sparse=always", "--", path.toString(), copy.toString()),
                         stdin -> {},
-                        () -> FreeSpaceReserve.require(folder));
+                        () -> FreeSpaceReserve.require(directory));
             }
             WideSectors.adapt(copy);
             return new DiskFile(name, RawFile.open(copy), copy, true, container);
@@ -175,9 +175,9 @@ public final class DiskFile implements DiskData {
     }
 
     /** Removes a temporary directory that a crash left behind. */
-    public static void removeLeftovers(Path folder) throws IOException {
-        if (Files.isDirectory(folder)) {
-            TemporaryDirectory.remove(folder);
+    public static void removeLeftovers(Path directory) throws IOException {
+        if (Files.isDirectory(directory)) {
+            TemporaryDirectory.remove(directory);
         }
     }
 

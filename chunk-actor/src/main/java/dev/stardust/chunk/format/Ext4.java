@@ -1,6 +1,6 @@
 package dev.stardust.chunk.format;
 
-import dev.stardust.chunk.file.Tool;
+import dev.stardust.chunk.store.file.Tool;
 import dev.stardust.hypervisor.sandbox.ToolSandbox;
 import java.io.IOException;
 import java.nio.file.FileVisitResult;
@@ -46,16 +46,16 @@ public final class Ext4 {
     }
 
     /** Creates an image of a directory's contents in {@code image}, an existing empty file. */
-    public static void make(Path folder, Path image) throws IOException {
+    public static void make(Path directory, Path image) throws IOException {
         Size size = new Size();
         Ext4Edits edits = new Ext4Edits();
-        Path root = folder.toRealPath();
+        Path root = directory.toRealPath();
         Files.walkFileTree(root, new Survey(root, size, edits));
         Tool.run(
                 PACKAGE,
-                "to create a disk image from " + folder,
-                command(folder, image, size, Shape.FITTING),
-                new ToolSandbox().archive(folder).create(image));
+                "to create a disk image from " + directory,
+                command(directory, image, size, Shape.FITTING),
+                new ToolSandbox().archive(directory).create(image));
         edits.apply(image, new ToolSandbox());
     }
 
@@ -64,7 +64,7 @@ public final class Ext4 {
      *
      * @throws IOException if the files do not fit
      */
-    static List<String> command(Path folder, Path image, Size size, Shape shape) throws IOException {
+    static List<String> command(Path directory, Path image, Size size, Shape shape) throws IOException {
         // A disk with an explicit size is meant to be filled, so it gets at least mke2fs's default number of inodes.
         long inodes = Math.max(size.inodes + size.inodes / 8 + SPARE_INODES, shape.sizeBytes() / BYTES_PER_INODE);
         long bytes = size.bytes + size.bytes / 16 + inodes * INODE_BYTES + size.extraBytes;
@@ -87,7 +87,7 @@ public final class Ext4 {
         if (shape.uuid() != null) {
             command.addAll(List.of("-U", shape.uuid().toString(), "-E", "hash_seed=" + shape.uuid()));
         }
-        command.addAll(List.of("-d", folder.toString(), image.toString(), mib(bytes) + "M"));
+        command.addAll(List.of("-d", directory.toString(), image.toString(), mib(bytes) + "M"));
         return command;
     }
 
@@ -133,8 +133,8 @@ public final class Ext4 {
         }
 
         @Override
-        public FileVisitResult preVisitDirectory(Path folder, BasicFileAttributes attributes) throws IOException {
-            return visitFile(folder, attributes);
+        public FileVisitResult preVisitDirectory(Path directory, BasicFileAttributes attributes) throws IOException {
+            return visitFile(directory, attributes);
         }
 
         @Override

@@ -1,6 +1,6 @@
 package dev.stardust.chunk.format;
 
-import dev.stardust.chunk.file.Tool;
+import dev.stardust.chunk.store.file.Tool;
 import dev.stardust.hypervisor.sandbox.ToolSandbox;
 import java.io.IOException;
 import java.io.InputStream;

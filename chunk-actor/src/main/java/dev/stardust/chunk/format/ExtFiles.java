@@ -1,10 +1,10 @@
 package dev.stardust.chunk.format;
 
-import dev.stardust.chunk.file.Tool;
 import dev.stardust.chunk.format.FileNode.Kind;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.store.DiskFullException;
 import dev.stardust.chunk.store.FreeSpaceReserve;
+import dev.stardust.chunk.store.file.Tool;
 import dev.stardust.hypervisor.sandbox.ToolSandbox;
 import java.io.BufferedReader;
 import java.io.IOException;
@@ -63,27 +63,27 @@ public final class ExtFiles {
     private final String options;
 
     private final int mostFiles;
-    private final Path folder;
+    private final Path directory;
     private final MergedTree tree = new MergedTree();
     private final Map<Long, FileNode> nodes = new LinkedHashMap<>();
     private final Map<Long, Long> sizes = new LinkedHashMap<>();
     private int names;
 
-    private ExtFiles(Path image, String options, Path folder, int mostFiles) {
+    private ExtFiles(Path image, String options, Path directory, int mostFiles) {
         this.options = options;
         this.mostFiles = mostFiles;
         this.image = image;
-        this.folder = folder;
+        this.directory = directory;
     }
 
     /**
      * Writes all files as a reproducible tar with extended attributes, and closes the stream.
      *
-     * @param folder a directory for temporary files, which the caller must clean up
+     * @param directory a directory for temporary files, which the caller must clean up
      * @throws BadArchiveException if the image has no such file system, or a damaged one
      */
-    public static void writeTar(Path image, Path folder, OutputStream to) throws IOException {
-        MergedTree tree = new ExtFiles(image, "", folder, MAX_FILES).read(name -> true);
+    public static void writeTar(Path image, Path directory, OutputStream to) throws IOException {
+        MergedTree tree = new ExtFiles(image, "", directory, MAX_FILES).read(name -> true);
         FileNode root = tree.root();
         // mke2fs sets the root's time to the creation time. Clear it to make the tar reproducible.
         root.owned(root.mode(), root.uid(), root.gid(), 0);
@@ -107,22 +107,22 @@ public final class ExtFiles {
      * @param startByte the file system's offset in the image
      * @throws BadArchiveException also if there are too many files for a node's memory
      */
-    public static SortedMap<String, Stamp> stamps(Path image, long startByte, Path folder) throws IOException {
-        return FileStamps.of(list(image, startByte, folder));
+    public static SortedMap<String, Stamp> stamps(Path image, long startByte, Path directory) throws IOException {
+        return FileStamps.of(list(image, startByte, directory));
     }
 
     /** Reads the tree without the content of its files, and with only the extended attributes that overlayfs follows. */
-    static FileNode list(Path image, long startByte, Path folder) throws IOException {
-        ExtFiles files = new ExtFiles(image, "?offset=" + startByte, folder, MOST_STAMPS);
+    static FileNode list(Path image, long startByte, Path directory) throws IOException {
+        ExtFiles files = new ExtFiles(image, "?offset=" + startByte, directory, MOST_STAMPS);
         files.readNames();
         files.readXattrs(files.describe(), Overlay::affectsLookup);
         files.nodes.forEach((inode, node) -> node.with(new Copied(files.copy(inode), files.sizes.get(inode))));
         return files.tree.root();
     }
 
-    /** Reads the tree for a layer. The content of its files is copied to {@code folder}. */
-    static FileNode extract(Path image, Path folder) throws IOException {
-        return new ExtFiles(image, "", folder, Erofs.MAX_FILES)
+    /** Reads the tree for a layer. The content of its files is copied to {@code directory}. */
+    static FileNode extract(Path image, Path directory) throws IOException {
+        return new ExtFiles(image, "", directory, Erofs.MAX_FILES)
                 .read(name -> !Overlay.isPrivate(name) || Overlay.affectsLookup(name))
                 .root();
     }
@@ -262,9 +262,9 @@ public final class ExtFiles {
                         0L,
                         (sum, size) ->
                                 sum + Math.min(size, Manifest.MAX_SIZE_BYTES - Math.min(sum, Manifest.MAX_SIZE_BYTES)));
-        if (FreeSpaceReserve.missing(folder, bytes) > 0) {
+        if (FreeSpaceReserve.missing(directory, bytes) > 0) {
             refuseOversizedFile();
-            throw new DiskFullException(folder);
+            throw new DiskFullException(directory);
         }
         nodes.forEach((inode, node) -> {
             boolean file = node.kind() == Kind.REGULAR && sizes.get(inode) > 0;
@@ -292,7 +292,7 @@ public final class ExtFiles {
     /** Names a file that cannot be copied even alone, which is usually a sparse one. */
     private void refuseOversizedFile() throws IOException {
         Map.Entry<Long, Long> largest = Collections.max(sizes.entrySet(), Map.Entry.comparingByValue());
-        if (largest.getValue() > 1L << 30 && FreeSpaceReserve.missing(folder, largest.getValue()) > 0) {
+        if (largest.getValue() > 1L << 30 && FreeSpaceReserve.missing(directory, largest.getValue()) > 0) {
             tree.walk((path, node) -> {
                 if (node.equals(nodes.get(largest.getKey()))) {
                     throw new BadArchiveException("the host has no space to copy the file '"
@@ -304,7 +304,7 @@ public final class ExtFiles {
     }
 
     private Path copy(long inode) {
-        return folder.resolve("inode-" + inode);
+        return directory.resolve("inode-" + inode);
     }
 
     /** File content in a temporary copy. */
@@ -345,12 +345,12 @@ public final class ExtFiles {
         if (requests.isEmpty()) {
             return;
         }
-        Path script = Files.write(folder.resolve("script"), requests, StandardCharsets.UTF_8);
+        Path script = Files.write(directory.resolve("script"), requests, StandardCharsets.UTF_8);
         Tool.read(
                 Ext4.PACKAGE,
                 "to read the files of an image",
                 List.of(Tool.ofSystem("debugfs"), "-c", "-f", script.toString(), image + options),
-                new ToolSandbox().read(image).write(folder),
+                new ToolSandbox().read(image).write(directory),
                 stdout -> {
                     long inode = 0;
                     BufferedReader lines =

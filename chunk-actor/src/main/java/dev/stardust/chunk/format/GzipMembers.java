@@ -1,6 +1,6 @@
 package dev.stardust.chunk.format;
 
-import dev.stardust.chunk.file.BulkInputStream;
+import dev.stardust.chunk.store.file.BulkInputStream;
 import java.io.BufferedInputStream;
 import java.io.ByteArrayInputStream;
 import java.io.DataInputStream;

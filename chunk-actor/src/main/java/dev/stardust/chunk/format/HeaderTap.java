@@ -1,6 +1,6 @@
 package dev.stardust.chunk.format;
 
-import dev.stardust.chunk.file.BulkInputStream;
+import dev.stardust.chunk.store.file.BulkInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;

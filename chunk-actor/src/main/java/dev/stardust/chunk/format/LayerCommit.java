@@ -32,14 +32,14 @@ public final class LayerCommit {
 
     private final ChunkTier chunks;
     private final KnownLayers known;
-    private final Path folder;
+    private final Path directory;
     private final LayerStack stack;
 
-    /** Prepares one commit. The caller must clean up the temporary files in {@code folder}. */
-    public LayerCommit(ChunkTier chunks, KnownLayers known, Path folder) {
+    /** Prepares one commit. The caller must clean up the temporary files in {@code directory}. */
+    public LayerCommit(ChunkTier chunks, KnownLayers known, Path directory) {
         this.known = known;
         this.chunks = chunks;
-        this.folder = folder;
+        this.directory = directory;
         stack = new LayerStack(chunks);
     }
 
@@ -48,7 +48,7 @@ public final class LayerCommit {
         LayeredDisk disk =
                 LayeredDisk.open(manifest, chunks).orElseThrow(() -> LayerTable.damaged("it has no layer table"));
         FileNode image = disk.merged(disk.layers().size());
-        return onLayers(disk, image, Overlay.withWritable(image, extract(disk.copyWritable(folder))));
+        return onLayers(disk, image, Overlay.withWritable(image, extract(disk.copyWritable(directory))));
     }
 
     private ImportResult onLayers(LayeredDisk disk, FileNode image, FileNode now) throws IOException {
@@ -66,7 +66,7 @@ public final class LayerCommit {
 
         removeIdentity(image, now);
         stack.add(TreeDiff.between(kept == count ? image : disk.merged(kept), now));
-        return stack.finish(folder);
+        return stack.finish(directory);
     }
 
     /**
@@ -75,7 +75,7 @@ public final class LayerCommit {
      * @param origin the image, flat or layered, that the disk was created from; null if it is unknown
      */
     public ImportResult ofFlat(Manifest disk, Manifest origin) throws IOException {
-        FileNode now = extract(StoredExt4.copy(disk, 0, chunks, folder));
+        FileNode now = extract(StoredExt4.copy(disk, 0, chunks, directory));
         LayeredDisk layered =
                 origin == null ? null : LayeredDisk.open(origin, chunks).orElse(null);
         if (layered != null) {
@@ -83,13 +83,13 @@ public final class LayerCommit {
         }
         FileNode image = new FileNode(Kind.DIRECTORY);
         if (origin != null) {
-            image = extract(StoredExt4.copy(origin, 0, chunks, folder));
+            image = extract(StoredExt4.copy(origin, 0, chunks, directory));
             stack.add(TreeDiff.between(new FileNode(Kind.DIRECTORY), image));
         }
 
         removeIdentity(image, now);
         stack.add(TreeDiff.between(image, now));
-        return stack.finish(folder);
+        return stack.finish(directory);
     }
 
     private static FileNode extract(Path ext4) throws IOException {

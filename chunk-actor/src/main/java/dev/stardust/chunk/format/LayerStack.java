@@ -93,7 +93,7 @@ final class LayerStack {
     }
 
     /** Adds the table and an empty writable file system, and stores the manifest durably. The result has no SHA-256. */
-    ImportResult finish(Path folder) throws IOException {
+    ImportResult finish(Path directory) throws IOException {
         LayerTable table = new LayerTable(layers, Erofs.align(end, LayerTable.WRITABLE_ALIGNMENT));
         byte[] bytes = table.toBytes();
         ChunkId tableId = Blake3.hash(bytes);
@@ -101,7 +101,7 @@ final class LayerStack {
         Manifest disk = Manifest.builder(table.writableOffset() + WRITABLE_BYTES)
                 .add(0, bytes.length, tableId)
                 .addAll(0, extents.build(end))
-                .addAll(table.writableOffset(), writable(folder))
+                .addAll(table.writableOffset(), writable(directory))
                 .build();
         ChunkId root = ManifestStore.write(disk, chunks);
         sink.sync();
@@ -110,7 +110,7 @@ final class LayerStack {
     }
 
     /** An overlay's root has the metadata of its upper directory. */
-    private Manifest writable(Path folder) throws IOException {
+    private Manifest writable(Path directory) throws IOException {
         FileNode upper = new FileNode(Kind.DIRECTORY);
         StoredBytes disk = stored();
         for (LayerTable.Layer layer : layers) {
@@ -119,8 +119,8 @@ final class LayerStack {
         MergedTree tree = new MergedTree();
         tree.put(Overlay.UPPER, upper);
         tree.put(Overlay.WORK, new FileNode(Kind.DIRECTORY));
-        Path image = Files.createTempFile(folder, "writable-", "");
-        new TreeDisk(tree, folder, new Ext4.Shape(WRITABLE_BYTES, null)).make(image, new Ext4.Size(0));
+        Path image = Files.createTempFile(directory, "writable-", "");
+        new TreeDisk(tree, directory, new Ext4.Shape(WRITABLE_BYTES, null)).make(image, new Ext4.Size(0));
         try (RawFile file = RawFile.open(image)) {
             return new ImageImporter(sink, 1)
                     .importImage(file, false, Progress.NONE)

@@ -17,7 +17,7 @@ import java.util.Optional;
 import java.util.SortedMap;
 
 /**
- * Reads the files of a layered image or VM disk in the chunk store, without mounting it. Each {@code folder} is for
+ * Reads the files of a layered image or VM disk in the chunk store, without mounting it. Each {@code directory} is for
  * temporary files, which the caller must clean up. Not thread safe.
  */
 public final class LayeredDisk {
@@ -56,17 +56,17 @@ public final class LayeredDisk {
     }
 
     /** Durably stores the files of the layers as one ext4 file system. */
-    public ImportResult flatten(Path folder) throws IOException {
-        Path image = Files.createTempFile(folder, "flat-", "");
-        new TreeDisk(new MergedTree(merged(layers().size())), folder, Ext4.Shape.FITTING).make(image);
+    public ImportResult flatten(Path directory) throws IOException {
+        Path image = Files.createTempFile(directory, "flat-", "");
+        new TreeDisk(new MergedTree(merged(layers().size())), directory, Ext4.Shape.FITTING).make(image);
         try (DiskFile flat = DiskFile.ofCreated(image)) {
             return new ImageImporter(chunks).importImage(flat, false, Progress.NONE);
         }
     }
 
     /** Returns the stamps of the files that the guest sees, as {@link ExtFiles#stamps} does. */
-    public SortedMap<String, ExtFiles.Stamp> stamps(Path folder) throws IOException {
-        Path writable = copyWritable(folder);
+    public SortedMap<String, ExtFiles.Stamp> stamps(Path directory) throws IOException {
+        Path writable = copyWritable(directory);
         return FileStamps.of(Overlay.withWritable(
                 merged(layers().size(), ExtFiles.MOST_STAMPS), ExtFiles.list(writable, 0, writable.getParent())));
     }
@@ -89,8 +89,8 @@ public final class LayeredDisk {
         return root;
     }
 
-    Path copyWritable(Path folder) throws IOException {
-        return StoredExt4.copy(manifest, table.writableOffset(), chunks, folder);
+    Path copyWritable(Path directory) throws IOException {
+        return StoredExt4.copy(manifest, table.writableOffset(), chunks, directory);
     }
 
     /** Returns whether the layer consists of exactly these chunks. */

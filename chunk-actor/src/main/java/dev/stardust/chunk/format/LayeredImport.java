@@ -41,14 +41,15 @@ public record LayeredImport(ImportResult disk, ContainerConfig config, int layer
      * Stores an image durably.
      *
      * @param name the image's name, for errors
-     * @param folder a directory for temporary files, which the caller must clean up
+     * @param directory a directory for temporary files, which the caller must clean up
      * @return empty if the number of layers does not {@link #fits fit}
      */
     public static Optional<LayeredImport> store(
-            Path source, String name, KnownLayers known, ChunkTier chunks, Path folder, Progress progress)
+            Path source, String name, KnownLayers known, ChunkTier chunks, Path directory, Progress progress)
             throws IOException {
-        try (ArchiveFiles files =
-                Files.isDirectory(source) ? ArchiveFiles.ofFolder(source) : ArchiveImage.unpacked(source, folder)) {
+        try (ArchiveFiles files = Files.isDirectory(source)
+                ? ArchiveFiles.ofDirectory(source)
+                : ArchiveImage.unpacked(source, directory)) {
             ContainerImage image = new ContainerImage(name, files);
             ContainerImage.Parts parts = image.parts();
             int count = parts.layers().size();
@@ -70,14 +71,14 @@ public record LayeredImport(ImportResult disk, ContainerConfig config, int layer
                     reused++;
                     continue;
                 }
-                try (Spool spool = new Spool(folder, ArchiveImage.MAX_BYTES - unpackedBytes)) {
+                try (Spool spool = new Spool(directory, ArchiveImage.MAX_BYTES - unpackedBytes)) {
                     LayerTree tree = new LayerTree(stack::merged);
                     stack.add(tree, image.apply(parts.layers().get(i), new TarLayer(tree, spool)));
                     unpackedBytes += spool.sizeBytes();
                 }
                 progress.bytes(unpackedBytes, 0);
             }
-            ImportResult disk = stack.finish(folder);
+            ImportResult disk = stack.finish(directory);
             progress.bytes(disk.sizeBytes(), disk.sizeBytes());
             return Optional.of(new LayeredImport(disk, config, count, reused));
         }

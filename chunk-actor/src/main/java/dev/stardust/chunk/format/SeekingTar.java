@@ -1,8 +1,8 @@
 package dev.stardust.chunk.format;
 
-import dev.stardust.chunk.file.BulkInputStream;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.store.ChunkReader;
+import dev.stardust.chunk.store.file.BulkInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.ByteBuffer;

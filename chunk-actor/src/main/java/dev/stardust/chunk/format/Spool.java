@@ -1,6 +1,6 @@
 package dev.stardust.chunk.format;
 
-import dev.stardust.chunk.file.BulkInputStream;
+import dev.stardust.chunk.store.file.BulkInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
@@ -31,8 +31,8 @@ final class Spool implements AutoCloseable {
      *
      * @param limitBytes the size limit
      */
-    Spool(Path folder, long limitBytes) throws IOException {
-        path = Files.createTempFile(Files.createDirectories(folder), "spool-", "");
+    Spool(Path directory, long limitBytes) throws IOException {
+        path = Files.createTempFile(Files.createDirectories(directory), "spool-", "");
         file = FileChannel.open(path, StandardOpenOption.READ, StandardOpenOption.WRITE);
         this.limitBytes = limitBytes;
     }

@@ -1,10 +1,10 @@
 package dev.stardust.chunk.format;
 
-import dev.stardust.chunk.file.Tool;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.chunk.store.DiskFullException;
 import dev.stardust.chunk.store.FreeSpaceReserve;
+import dev.stardust.chunk.store.file.Tool;
 import dev.stardust.hypervisor.sandbox.ToolSandbox;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -26,22 +26,22 @@ final class StoredExt4 {
 
     private StoredExt4() {}
 
-    /** Copies the disk from {@code start} on to a new directory in {@code folder}, and replays the copy's journal. */
-    static Path copy(Manifest disk, long start, ChunkTier chunks, Path folder) throws IOException {
+    /** Copies the disk from {@code start} on to a new directory in {@code directory}, and replays the copy's journal. */
+    static Path copy(Manifest disk, long start, ChunkTier chunks, Path directory) throws IOException {
         int first = disk.firstEndingAfter(start);
         if (FreeSpaceReserve.missing(
-                        folder,
+                        directory,
                         IntStream.range(first, disk.count())
                                 .mapToLong(disk::length)
                                 .sum())
                 > 0) {
-            throw new DiskFullException(folder);
+            throw new DiskFullException(directory);
         }
         chunks.await(IntStream.range(first, disk.count())
                 .mapToObj(disk::id)
                 .distinct()
                 .toList());
-        Path image = Files.createTempDirectory(folder, "ext4-").resolve("image");
+        Path image = Files.createTempDirectory(directory, "ext4-").resolve("image");
         StoredBytes bytes = new StoredBytes(disk, chunks);
         try (RandomAccessFile file = new RandomAccessFile(image.toFile(), "rw")) {
             file.setLength(disk.sizeBytes() - start);

@@ -1,8 +1,8 @@
 package dev.stardust.chunk.format;
 
-import dev.stardust.chunk.file.ProcessUser;
-import dev.stardust.chunk.file.TemporaryDirectory;
-import dev.stardust.chunk.file.Tool;
+import dev.stardust.chunk.store.file.ProcessUser;
+import dev.stardust.chunk.store.file.TemporaryDirectory;
+import dev.stardust.chunk.store.file.Tool;
 import dev.stardust.hypervisor.sandbox.ToolSandbox;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -22,13 +22,13 @@ final class TreeDisk {
             "tar --extract --file=- --numeric-owner --same-permissions --same-owner --directory=\"$1\" && shift && \"$@\"";
 
     private final MergedTree tree;
-    private final Path folder;
+    private final Path directory;
     private final Ext4.Shape shape;
 
-    /** @param folder a directory for temporary files */
-    TreeDisk(MergedTree tree, Path folder, Ext4.Shape shape) {
+    /** @param directory a directory for temporary files */
+    TreeDisk(MergedTree tree, Path directory, Ext4.Shape shape) {
         this.tree = tree;
-        this.folder = folder;
+        this.directory = directory;
         this.shape = shape;
     }
 
@@ -42,7 +42,7 @@ final class TreeDisk {
         tree.walkOnce((path, node) ->
                 size.add(node.content().sizeBytes(), node.xattrs().isEmpty() ? 0 : 1));
         // The inner directory gets the mode of the tree's root, so the outer one keeps other users out.
-        Path guarded = Files.createTempDirectory(folder, "tree-");
+        Path guarded = Files.createTempDirectory(directory, "tree-");
         try {
             Path staging = Files.createDirectory(guarded.resolve("root"));
             List<String> command = new ArrayList<>();

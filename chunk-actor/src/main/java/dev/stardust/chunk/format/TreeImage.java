@@ -4,8 +4,6 @@ import com.fasterxml.jackson.databind.ObjectReader;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.FastCdc;
 import dev.stardust.chunk.chunk.NativeBuffer;
-import dev.stardust.chunk.file.BulkInputStream;
-import dev.stardust.chunk.file.Tool;
 import dev.stardust.chunk.format.TreeWriter.Trailer;
 import dev.stardust.chunk.manifest.DataChunker;
 import dev.stardust.chunk.manifest.ImportResult;
@@ -13,6 +11,8 @@ import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.store.ChunkReader;
 import dev.stardust.chunk.store.ChunkSink;
+import dev.stardust.chunk.store.file.BulkInputStream;
+import dev.stardust.chunk.store.file.Tool;
 import dev.stardust.chunk.volume.ManifestVolume;
 import dev.stardust.cluster.json.JsonMappers;
 import dev.stardust.hypervisor.sandbox.ToolSandbox;
@@ -51,14 +51,14 @@ public final class TreeImage {
     /**
      * Durably stores the files of a directory, a tar, an OCI image layout or a docker archive.
      *
-     * @param folder a directory for temporary files
+     * @param directory a directory for temporary files
      */
-    public static ImportResult store(Path source, Path folder, ChunkSink sink, int threads) throws IOException {
-        Files.createDirectories(folder);
-        try (Spool spool = new Spool(folder, ArchiveImage.MAX_BYTES);
+    public static ImportResult store(Path source, Path directory, ChunkSink sink, int threads) throws IOException {
+        Files.createDirectories(directory);
+        try (Spool spool = new Spool(directory, ArchiveImage.MAX_BYTES);
                 DataChunker chunker = new DataChunker(sink, FastCdc.DISK, threads)) {
             MergedTree tree =
-                    ArchiveImage.is(source) ? ArchiveImage.read(source, spool, folder) : ofFolder(source, spool);
+                    ArchiveImage.is(source) ? ArchiveImage.read(source, spool, directory) : ofDirectory(source, spool);
             Manifest manifest = chunker.finish(new TreeWriter(chunker).write(tree));
             ChunkId root = ManifestStore.write(manifest, sink);
             sink.sync();
@@ -74,7 +74,7 @@ public final class TreeImage {
     }
 
     /** Reads a directory with tar, which captures all file metadata. */
-    private static MergedTree ofFolder(Path source, Spool spool) throws IOException {
+    private static MergedTree ofDirectory(Path source, Spool spool) throws IOException {
         if (!Files.isDirectory(source)) {
             throw new BadArchiveException(source + " is not a directory, a tar archive or a container image");
         }

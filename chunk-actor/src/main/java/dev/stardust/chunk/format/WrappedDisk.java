@@ -42,15 +42,15 @@ final class WrappedDisk {
     /**
      * Removes one level of wrapping.
      *
-     * @param folder receives the content as a sparse file
+     * @param directory receives the content as a sparse file
      * @return that file, which the caller must delete; null if the source is not wrapped
      * @throws BadArchiveException if the wrapper is damaged or contains no disk
      */
-    static Path unwrapped(Path from, Path folder) throws IOException {
+    static Path unwrapped(Path from, Path directory) throws IOException {
         if (!Files.isRegularFile(from)) {
             return null;
         }
-        Path to = Files.createTempFile(Files.createDirectories(folder), "unwrapped-", "");
+        Path to = Files.createTempFile(Files.createDirectories(directory), "unwrapped-", "");
         boolean done = false;
         try {
             done = unwrap(from, to);

@@ -1,9 +1,9 @@
 package dev.stardust.chunk.offline;
 
-import dev.stardust.chunk.file.DamagedFileException;
-import dev.stardust.chunk.file.SealedJson;
-import dev.stardust.chunk.store.DurableFolder;
+import dev.stardust.chunk.store.DurableDirectory;
 import dev.stardust.chunk.store.NativeFile;
+import dev.stardust.chunk.store.file.DamagedFileException;
+import dev.stardust.chunk.store.file.SealedJson;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
@@ -21,10 +21,10 @@ final class ImageCatalog {
     private static final String SUFFIX = ".json";
     private static final Pattern ID = Pattern.compile("[0-9a-f]{64}");
 
-    private final Path folder;
+    private final Path directory;
 
-    ImageCatalog(Path folder) throws IOException {
-        this.folder = DurableFolder.create(folder);
+    ImageCatalog(Path directory) throws IOException {
+        this.directory = DurableDirectory.create(directory);
     }
 
     /**
@@ -34,7 +34,7 @@ final class ImageCatalog {
      */
     synchronized List<ImageRecord> all() throws IOException {
         List<ImageRecord> records = new ArrayList<>();
-        try (DirectoryStream<Path> files = Files.newDirectoryStream(folder, "*" + SUFFIX)) {
+        try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, "*" + SUFFIX)) {
             for (Path file : files) {
                 records.add(read(file));
             }
@@ -55,12 +55,12 @@ final class ImageCatalog {
     /** Removes an image; false when there is none of that name. */
     synchronized boolean remove(String name) throws IOException {
         boolean removed = Files.deleteIfExists(file(name));
-        NativeFile.syncDirectory(folder);
+        NativeFile.syncDirectory(directory);
         return removed;
     }
 
     private Path file(String name) throws IOException {
-        return folder.resolve(StoreName.require(name, "an image") + SUFFIX);
+        return directory.resolve(StoreName.require(name, "an image") + SUFFIX);
     }
 
     private static ImageRecord read(Path file) throws IOException {

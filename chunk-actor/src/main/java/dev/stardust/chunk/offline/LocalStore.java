@@ -3,8 +3,6 @@ package dev.stardust.chunk.offline;
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkCodec;
 import dev.stardust.chunk.chunk.ChunkId;
-import dev.stardust.chunk.file.SealedJson;
-import dev.stardust.chunk.file.TemporaryDirectory;
 import dev.stardust.chunk.format.DiskFile;
 import dev.stardust.chunk.format.TreeImage;
 import dev.stardust.chunk.manifest.DiskData;
@@ -21,6 +19,8 @@ import dev.stardust.chunk.store.GarbageCollector;
 import dev.stardust.chunk.store.Posix;
 import dev.stardust.chunk.store.SweepReport;
 import dev.stardust.chunk.store.WriterLease;
+import dev.stardust.chunk.store.file.SealedJson;
+import dev.stardust.chunk.store.file.TemporaryDirectory;
 import dev.stardust.hypervisor.libc.HostSystem;
 import java.io.IOException;
 import java.io.InputStream;
@@ -48,21 +48,21 @@ public final class LocalStore implements AutoCloseable {
     private final Path scrubFile;
     private final Path temporary;
 
-    private LocalStore(ChunkStore chunks, ImageCatalog catalog, Path folder) throws IOException {
+    private LocalStore(ChunkStore chunks, ImageCatalog catalog, Path directory) throws IOException {
         this.chunks = chunks;
         this.catalog = catalog;
-        volumes = new LocalVolumes(folder, chunks, catalog);
-        scrubFile = folder.resolve("scrub.json");
-        temporary = folder.resolve("tmp");
+        volumes = new LocalVolumes(directory, chunks, catalog);
+        scrubFile = directory.resolve("scrub.json");
+        temporary = directory.resolve("tmp");
     }
 
     /**
-     * Opens the store in {@code folder}, creating it if needed.
+     * Opens the store in {@code directory}, creating it if needed.
      *
      * @throws IOException if another process has it open, or it cannot be read
      */
-    public static LocalStore open(Path folder) throws IOException {
-        return over(folder, ChunkStore::open);
+    public static LocalStore open(Path directory) throws IOException {
+        return over(directory, ChunkStore::open);
     }
 
     /**
@@ -79,9 +79,9 @@ public final class LocalStore implements AutoCloseable {
     }
 
     /** As {@link #open(Path)}; what is stored from now on is compressed with that level of zstd. */
-    public static LocalStore open(Path folder, int zstdLevel) throws IOException {
+    public static LocalStore open(Path directory, int zstdLevel) throws IOException {
         ChunkCodec.requireLevel(zstdLevel);
-        return over(folder, chunks -> ChunkStore.open(chunks).compressing(zstdLevel));
+        return over(directory, chunks -> ChunkStore.open(chunks).compressing(zstdLevel));
     }
 
     /** Opens the chunks of a store. */
@@ -91,9 +91,9 @@ public final class LocalStore implements AutoCloseable {
     }
 
     /** Like {@link #open(Path)}, with a custom way to open the chunk store. */
-    public static LocalStore over(Path folder, ChunksOpener opener) throws IOException {
-        ImageCatalog catalog = new ImageCatalog(folder.resolve("images"));
-        LocalStore store = new LocalStore(opener.open(folder.resolve("chunks")), catalog, folder);
+    public static LocalStore over(Path directory, ChunksOpener opener) throws IOException {
+        ImageCatalog catalog = new ImageCatalog(directory.resolve("images"));
+        LocalStore store = new LocalStore(opener.open(directory.resolve("chunks")), catalog, directory);
         DiskFile.removeLeftovers(store.temporary); // Safe, because this process now holds the store's lock.
         return store;
     }

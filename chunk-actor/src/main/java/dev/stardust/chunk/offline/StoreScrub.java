@@ -1,13 +1,13 @@
 package dev.stardust.chunk.offline;
 
 import dev.stardust.chunk.chunk.ChunkId;
-import dev.stardust.chunk.file.SealedJson;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.store.ChunkSource;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.Pace;
 import dev.stardust.chunk.store.Root;
 import dev.stardust.chunk.store.ScrubReport;
+import dev.stardust.chunk.store.file.SealedJson;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;

@@ -1,7 +1,7 @@
 package dev.stardust.chunk.offline;
 
 import dev.stardust.chunk.chunk.ChunkId;
-import dev.stardust.chunk.store.DurableFolder;
+import dev.stardust.chunk.store.DurableDirectory;
 import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.chunk.volume.LayeredVolume;
 import dev.stardust.chunk.volume.TinyHeader;
@@ -30,8 +30,8 @@ final class VolumeFiles {
 
     /** Creates the directories, and removes files that a crash left behind. */
     VolumeFiles(Path store) throws IOException {
-        volumes = DurableFolder.create(store.resolve("volumes"));
-        layers = DurableFolder.create(store.resolve("layers"));
+        volumes = DurableDirectory.create(store.resolve("volumes"));
+        layers = DurableDirectory.create(store.resolve("layers"));
         for (String name : names()) {
             if (Files.size(file(name)) == 0) {
                 Files.delete(file(name)); // Its creation never completed, so it was never reported as created.
@@ -48,9 +48,9 @@ final class VolumeFiles {
     }
 
     /** Returns the names of the main (.tiny) files in a directory, without the suffix. */
-    private static List<String> mainFiles(Path folder) throws IOException {
+    private static List<String> mainFiles(Path directory) throws IOException {
         List<String> names = new ArrayList<>();
-        try (DirectoryStream<Path> files = Files.newDirectoryStream(folder, "*" + LayeredVolume.SUFFIX)) {
+        try (DirectoryStream<Path> files = Files.newDirectoryStream(directory, "*" + LayeredVolume.SUFFIX)) {
             for (Path file : files) {
                 String name = file.getFileName().toString();
                 names.add(name.substring(0, name.length() - LayeredVolume.SUFFIX.length()));
@@ -139,9 +139,9 @@ final class VolumeFiles {
     }
 
     /** Removes deltas whose volume is gone. */
-    private static void removeOrphanedDeltas(Path folder) throws IOException {
-        Set<String> names = new HashSet<>(mainFiles(folder));
-        try (DirectoryStream<Path> deltas = Files.newDirectoryStream(folder, "*.????????.delta")) {
+    private static void removeOrphanedDeltas(Path directory) throws IOException {
+        Set<String> names = new HashSet<>(mainFiles(directory));
+        try (DirectoryStream<Path> deltas = Files.newDirectoryStream(directory, "*.????????.delta")) {
             for (Path delta : deltas) {
                 String name = delta.getFileName().toString().replaceFirst("\\.[0-9a-f]{8}\\.delta$", "");
                 if (!names.contains(name)) {

@@ -28,41 +28,41 @@ final class ChunkShard extends AbstractBehavior<ChunkShard.Command> {
 
     private static final Logger LOG = LoggerFactory.getLogger(ChunkShard.class);
 
-    /** A put or get of this shard's chunks. The {@link Answer} echoes {@code key}. */
+    /** A put or get of this shard's chunks. The {@link Response} echoes {@code key}. */
     sealed interface Operation extends Command {
         long key();
 
         long epoch();
 
-        ActorRef<Answer> replyTo();
+        ActorRef<Response> replyTo();
     }
 
     /** Reads chunks. */
-    record Read(long key, long epoch, List<ChunkId> ids, ActorRef<Answer> replyTo) implements Operation {}
+    record Read(long key, long epoch, List<ChunkId> ids, ActorRef<Response> replyTo) implements Operation {}
 
     /** Finds out which of the chunks this host lacks. With {@code verify}, it also lacks the damaged ones. */
-    record FindLacking(long key, long epoch, List<ChunkId> ids, boolean verify, ActorRef<Answer> replyTo)
+    record FindLacking(long key, long epoch, List<ChunkId> ids, boolean verify, ActorRef<Response> replyTo)
             implements Operation {}
 
     /** Verifies chunks against their ids and writes them. They are durable after the store's next sync. */
-    record Write(long key, long epoch, List<StoredChunk> chunks, ActorRef<Answer> replyTo) implements Operation {}
+    record Write(long key, long epoch, List<StoredChunk> chunks, ActorRef<Response> replyTo) implements Operation {}
 
     /** The ring changed and this host still owns the shard. */
     record NewEpoch(long epoch) implements Command {}
 
     /** The result of an operation. */
-    sealed interface Answer {
+    sealed interface Response {
         long key();
     }
 
     /** The operation succeeded. */
-    record Done(long key, List<StoredChunk> chunks, List<ChunkId> lacking) implements Answer {}
+    record Done(long key, List<StoredChunk> chunks, List<ChunkId> lacking) implements Response {}
 
     /** The operation's epoch is not the current one. */
-    record Refused(long key, long current) implements Answer {}
+    record Refused(long key, long current) implements Response {}
 
     /** The store failed. */
-    record Failed(long key, String reason) implements Answer {}
+    record Failed(long key, String reason) implements Response {}
 
     private final ChunkStore store;
     private long epoch;
@@ -95,7 +95,7 @@ final class ChunkShard extends AbstractBehavior<ChunkShard.Command> {
         return this;
     }
 
-    private Answer serve(Operation operation) {
+    private Response serve(Operation operation) {
         try {
             if (operation instanceof Read read) {
                 return read(read);

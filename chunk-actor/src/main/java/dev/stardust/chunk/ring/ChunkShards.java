@@ -13,8 +13,8 @@ import dev.stardust.chunk.ring.ChunkMessages.Request;
 import dev.stardust.chunk.ring.ChunkMessages.RequestFailed;
 import dev.stardust.chunk.ring.ChunkMessages.StreamOpened;
 import dev.stardust.chunk.ring.ChunkMessages.WrongEpoch;
+import dev.stardust.cluster.kv.KvStore;
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.cluster.registry.Registry;
 import dev.stardust.cluster.ring.HashRing;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -51,7 +51,7 @@ public final class ChunkShards extends AbstractBehavior<ChunkShards.Command> {
     private static final int DEMAND_CHUNKS = 8;
 
     /** The actor's messages: {@link ChunkMessages} from other hosts, and internal ones. */
-    public sealed interface Command permits ChunkMessages, RingChanged, ShardAnswered, Arrived, Supplied, Afforded {}
+    public sealed interface Command permits ChunkMessages, RingChanged, ShardResponded, Arrived, Supplied, Afforded {}
 
     private record Supplied(GetChunks request) implements Command {}
 
@@ -60,23 +60,23 @@ public final class ChunkShards extends AbstractBehavior<ChunkShards.Command> {
 
     private record RingChanged(HashRing ring) implements Command {}
 
-    private record ShardAnswered(ChunkShard.Answer answer) implements Command {}
+    private record ShardResponded(ChunkShard.Response answer) implements Command {}
 
     private record Arrived(PutChunks request, List<StoredChunk> chunks) implements Command {}
 
     private final ChunkNode node;
-    private final ActorRef<ChunkShard.Answer> answers;
+    private final ActorRef<ChunkShard.Response> answers;
     private final Map<Integer, ActorRef<ChunkShard.Command>> owned = new HashMap<>();
     private final ActorRef<ChunkShard.Command> others;
     private final Map<Long, ShardResults> gathers = new HashMap<>();
-    private final Registry.Watch ringWatch;
+    private final KvStore.Watch ringWatch;
     private long nextGather;
     private long epoch;
 
     private ChunkShards(ActorContext<Command> context, ChunkNode node) {
         super(context);
         this.node = node;
-        this.answers = context.messageAdapter(ChunkShard.Answer.class, ShardAnswered::new);
+        this.answers = context.messageAdapter(ChunkShard.Response.class, ShardResponded::new);
         this.others = spawnShard("others");
         ActorRef<Command> self = context.getSelf();
         this.ringWatch = node.ring().onChange(ring -> self.tell(new RingChanged(ring)));
@@ -96,7 +96,7 @@ public final class ChunkShards extends AbstractBehavior<ChunkShards.Command> {
                 .onMessage(Afforded.class, this::onAfforded)
                 .onMessage(PutChunks.class, this::onPutChunks)
                 .onMessage(Arrived.class, this::onArrived)
-                .onMessage(ShardAnswered.class, this::onShardAnswered)
+                .onMessage(ShardResponded.class, this::onShardAnswered)
                 .onMessage(RingChanged.class, this::onRingChanged)
                 .onSignal(PostStop.class, this::onPostStop)
                 .build();
@@ -265,7 +265,7 @@ public final class ChunkShards extends AbstractBehavior<ChunkShards.Command> {
         }
     }
 
-    private Behavior<Command> onShardAnswered(ShardAnswered message) {
+    private Behavior<Command> onShardAnswered(ShardResponded message) {
         long key = message.answer().key();
         ShardResults gather = gathers.get(key);
         if (gather != null && gather.add(message.answer())) {

@@ -2,10 +2,10 @@ package dev.stardust.chunk.ring;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.StoredChunk;
-import dev.stardust.chunk.ring.ChunkShard.Answer;
 import dev.stardust.chunk.ring.ChunkShard.Done;
 import dev.stardust.chunk.ring.ChunkShard.Failed;
 import dev.stardust.chunk.ring.ChunkShard.Refused;
+import dev.stardust.chunk.ring.ChunkShard.Response;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Consumer;
@@ -25,7 +25,7 @@ final class ShardResults {
     }
 
     /** Adds a result. If it is the last one, runs the callback and returns true. */
-    boolean add(Answer answer) {
+    boolean add(Response answer) {
         if (answer instanceof Done done) {
             chunks.addAll(done.chunks());
             lacking.addAll(done.lacking());

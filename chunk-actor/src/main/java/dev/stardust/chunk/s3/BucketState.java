@@ -1,12 +1,12 @@
 package dev.stardust.chunk.s3;
 
 import dev.stardust.chunk.manifest.Sha256;
+import dev.stardust.cluster.kv.Change;
+import dev.stardust.cluster.kv.Entry;
+import dev.stardust.cluster.kv.KvState;
+import dev.stardust.cluster.kv.KvStore;
+import dev.stardust.cluster.kv.Op;
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.cluster.registry.Entry;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.Registry;
-import dev.stardust.cluster.registry.RegistryState;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.util.List;
@@ -41,22 +41,22 @@ public final class BucketState implements CollectionFence, BackupDigests {
     private static final String FENCE = PREFIX + "fence";
     private static final String FENCE_LEASE = "bucket-collection";
 
-    private final Registry registry;
+    private final KvStore kvStore;
 
-    BucketState(Registry registry) {
-        this.registry = registry;
+    BucketState(KvStore kvStore) {
+        this.kvStore = kvStore;
     }
 
     /** Returns the repositories according to this node's copy of the cluster state. */
     public List<BucketEntry> entries() {
-        return registry.now().under(REPOSITORIES).stream()
+        return kvStore.now().under(REPOSITORIES).stream()
                 .map(entry -> BucketEntry.decode(text(entry)))
                 .toList();
     }
 
     /** Waits until {@link #entries} includes all earlier writes. */
     public void catchUp() throws IOException {
-        await(registry.current());
+        await(kvStore.current());
     }
 
     /** Records a repository. A backup does not change the role of a repository that is already recorded. */
@@ -84,7 +84,7 @@ public final class BucketState implements CollectionFence, BackupDigests {
 
     /** Returns whether a download from that URL has ever finished. */
     public boolean wasDownloaded(String url) {
-        return registry.now().get(DOWNLOADED + Sha256.of(url)).isPresent();
+        return kvStore.now().get(DOWNLOADED + Sha256.of(url)).isPresent();
     }
 
     /** Removes a repository, whatever the progress of its download. Returns false, and keeps it, if its role has changed. */
@@ -118,14 +118,14 @@ public final class BucketState implements CollectionFence, BackupDigests {
 
     private Optional<String> latest(String prefix) {
         return entries().stream()
-                .flatMap(entry -> registry.now().get(prefix + entry.name()).stream())
+                .flatMap(entry -> kvStore.now().get(prefix + entry.name()).stream())
                 .map(BucketState::text)
                 .max(String::compareTo);
     }
 
     @Override
     public String digestOf(String backup) throws IOException {
-        return await(registry.current())
+        return await(kvStore.current())
                 .get(PLAIN_BACKUPS + backup)
                 .map(BucketState::text)
                 .orElse("");
@@ -148,7 +148,7 @@ public final class BucketState implements CollectionFence, BackupDigests {
 
     @Override
     public State read() throws IOException {
-        RegistryState state = await(registry.current());
+        KvState state = await(kvStore.current());
         return new State(
                 state.get(FENCE).isPresent(),
                 state.under(CONDEMNED).stream()
@@ -189,7 +189,7 @@ public final class BucketState implements CollectionFence, BackupDigests {
 
     /** Commits the operations for a key's current text, which is empty for no entry. Returns whether there were any. */
     private boolean change(String key, Function<String, List<Op>> decide) throws IOException {
-        return await(registry.change("updating the state of the buckets", state -> {
+        return await(kvStore.change("updating the state of the buckets", state -> {
             List<Op> ops = decide.apply(state.get(key).map(BucketState::text).orElse(""));
             return new Change<>(List.of(state.unchanged(key)), ops, !ops.isEmpty());
         }));

@@ -11,8 +11,8 @@ import dev.stardust.chunk.store.Root;
 import dev.stardust.chunk.store.TierLevel;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
+import dev.stardust.cluster.kv.KvStore;
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.cluster.registry.Registry;
 import dev.stardust.cluster.retry.RetryPolicy;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -57,7 +57,7 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
             .increasing(Duration.ofMillis(POLL_MS), Duration.ofMillis(MAX_SKIPPED_POLLS * POLL_MS));
 
     private final ChunkNode node;
-    private final Registry registry;
+    private final KvStore kvStore;
     private final BucketState state;
     private final DownloadSpace space;
     private final String cluster;
@@ -92,16 +92,12 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
      *
      */
     public BucketTier(
-            ChunkNode node,
-            Registry registry,
-            String cluster,
-            Optional<BucketUrl> url,
-            Function<String, Bucket> opener) {
+            ChunkNode node, KvStore kvStore, String cluster, Optional<BucketUrl> url, Function<String, Bucket> opener) {
         this.node = node;
-        this.registry = registry;
-        this.state = new BucketState(registry);
+        this.kvStore = kvStore;
+        this.state = new BucketState(kvStore);
         this.space = new DownloadSpace(
-                registry, node.host(), () -> node.store().mover().homePath().toFile());
+                kvStore, node.host(), () -> node.store().mover().homePath().toFile());
         this.cluster = cluster;
         this.opener = opener;
 
@@ -352,7 +348,7 @@ public final class BucketTier implements RemoteTier, AutoCloseable {
         space.report(!pending.isEmpty());
         for (BucketEntry entry : pending) {
             long sinceNs = unchangedSinceNs.computeIfAbsent(entry, first -> System.nanoTime());
-            if (registry.leaderTerm().isPresent() && System.nanoTime() - sinceNs > DOWNLOAD_AFTER_NS) {
+            if (kvStore.leaderTerm().isPresent() && System.nanoTime() - sinceNs > DOWNLOAD_AFTER_NS) {
                 try {
                     downloadOnce(entry, Progress.NONE);
                 } catch (IOException e) {

@@ -1,11 +1,11 @@
 package dev.stardust.chunk.s3;
 
-import dev.stardust.cluster.registry.Compare;
-import dev.stardust.cluster.registry.Entry;
-import dev.stardust.cluster.registry.LeaseKeeper;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.Registry;
-import dev.stardust.cluster.registry.Txn;
+import dev.stardust.cluster.kv.Compare;
+import dev.stardust.cluster.kv.Entry;
+import dev.stardust.cluster.kv.KvStore;
+import dev.stardust.cluster.kv.LeaseKeeper;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.cluster.kv.Txn;
 import java.io.File;
 import java.io.IOException;
 import java.util.List;
@@ -18,7 +18,7 @@ import java.util.function.Supplier;
  *
  * @param store the directory of this host's new chunks
  */
-record DownloadSpace(Registry registry, String host, Supplier<File> store) {
+record DownloadSpace(KvStore kvStore, String host, Supplier<File> store) {
     private static final String NEARLY_FULL = BucketState.PREFIX + "nearly-full/";
     private static final long MAX_RESERVE_BYTES = 16L << 30;
     private static final int RESERVE_DIVISOR = 20;
@@ -27,10 +27,10 @@ record DownloadSpace(Registry registry, String host, Supplier<File> store) {
     void report(boolean downloading) {
         boolean pauses = downloading && isNearlyFull();
         String key = NEARLY_FULL + host;
-        if (pauses != registry.now().get(key).isPresent()) {
+        if (pauses != kvStore.now().get(key).isPresent()) {
             String lease = LeaseKeeper.leaseOf(host);
             Op op = pauses ? new Op.Put(key, "\"true\"", lease) : new Op.Delete(key);
-            registry.commit(new Txn(UUID.randomUUID().toString(), List.of(new Compare.LeaseAlive(lease)), List.of(op)))
+            kvStore.commit(new Txn(UUID.randomUUID().toString(), List.of(new Compare.LeaseAlive(lease)), List.of(op)))
                     .toCompletableFuture()
                     .join();
         }
@@ -40,7 +40,7 @@ record DownloadSpace(Registry registry, String host, Supplier<File> store) {
         if (isNearlyFull()) {
             throw paused(host);
         }
-        for (Entry entry : registry.now().under(NEARLY_FULL)) {
+        for (Entry entry : kvStore.now().under(NEARLY_FULL)) {
             String other = entry.key().substring(NEARLY_FULL.length());
             if (!other.equals(host)) {
                 throw paused(other);

@@ -1,7 +1,7 @@
 package dev.stardust.chunk.s3;
 
-import dev.stardust.chunk.file.BulkInputStream;
 import dev.stardust.chunk.http.HttpAccess;
+import dev.stardust.chunk.store.file.BulkInputStream;
 import dev.stardust.cluster.stream.BandwidthBudget;
 import java.io.IOException;
 import java.io.InputStream;

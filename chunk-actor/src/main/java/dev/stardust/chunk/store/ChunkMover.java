@@ -81,7 +81,7 @@ public final class ChunkMover {
 
     /** Returns the path of {@link #home}, whose file system must have space for new chunks. */
     public Path homePath() {
-        return home().path(store.folder());
+        return home().path(store.directory());
     }
 
     /** Sets the directory that receives new chunks. Call it before the first write. */
@@ -266,7 +266,7 @@ public final class ChunkMover {
                 copies.keySet().stream().collect(Collectors.groupingBy(id -> ChunkIndex.segment(copies.get(id))));
         for (Map.Entry<Integer, List<ChunkId>> segment : bySegment.entrySet()) {
             ledger.syncSegment(segment.getKey());
-            Path file = SegmentFile.path(store.folder(), segment.getKey());
+            Path file = SegmentFile.path(store.directory(), segment.getKey());
             try (DiskReader disk = DiskReader.open(file)) {
                 for (ChunkId id : segment.getValue()) {
                     String damage =

@@ -33,8 +33,8 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     /** No segment file grows beyond this. */
     public static final int SEGMENT_BYTES = 256 << 20;
 
-    private final Path folder;
-    private final DirectoryLock folderLock;
+    private final Path directory;
+    private final DirectoryLock directoryLock;
     private final ChunkIndex index = new ChunkIndex();
     private final SegmentLedger ledger;
     private final SegmentLog segments;
@@ -52,11 +52,12 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     private boolean closed;
     private volatile int zstdLevel = ChunkCodec.DEFAULT_LEVEL;
 
-    private ChunkStore(Path folder, int segmentBytes, FileOpener opener, DirectoryLock folderLock) throws IOException {
-        this.folder = folder;
-        this.folderLock = folderLock;
-        Quarantine quarantine = new Quarantine(folder);
-        ledger = new SegmentLedger(folder, segmentBytes, opener, index, quarantine);
+    private ChunkStore(Path directory, int segmentBytes, FileOpener opener, DirectoryLock directoryLock)
+            throws IOException {
+        this.directory = directory;
+        this.directoryLock = directoryLock;
+        Quarantine quarantine = new Quarantine(directory);
+        ledger = new SegmentLedger(directory, segmentBytes, opener, index, quarantine);
         segments = ledger.segments();
         lookup = new RecordLookup(index, segments, quarantine, reads);
         mover = new ChunkMover(this, lookup, index, ledger, life.writeLock());
@@ -64,22 +65,22 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     }
 
     /**
-     * Opens the store in {@code folder}, creating the directory if needed. Truncates incomplete records that a crash
+     * Opens the store in {@code directory}, creating the directory if needed. Truncates incomplete records that a crash
      * left.
      *
      * @throws UnsupportedVersionException if a newer release wrote the store
      * @throws IOException if another process has it open, or the directory holds segments of another store
      */
-    public static ChunkStore open(Path folder) throws IOException {
-        return open(folder, SEGMENT_BYTES, FileOpener.REAL);
+    public static ChunkStore open(Path directory) throws IOException {
+        return open(directory, SEGMENT_BYTES, FileOpener.REAL);
     }
 
     /** Like {@link #open(Path)}, with a custom segment size limit and file opener. */
-    public static ChunkStore open(Path folder, int segmentBytes, FileOpener opener) throws IOException {
-        DurableFolder.create(folder);
-        DirectoryLock lock = new DirectoryLock(folder);
+    public static ChunkStore open(Path directory, int segmentBytes, FileOpener opener) throws IOException {
+        DurableDirectory.create(directory);
+        DirectoryLock lock = new DirectoryLock(directory);
         try {
-            return new ChunkStore(folder, segmentBytes, opener, lock);
+            return new ChunkStore(directory, segmentBytes, opener, lock);
         } catch (IOException | RuntimeException e) {
             lock.close();
             throw e;
@@ -152,8 +153,8 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
     }
 
     /** Returns the directory of the segment files. */
-    public Path folder() {
-        return folder;
+    public Path directory() {
+        return directory;
     }
 
     /** Stores a chunk and returns its id; otherwise as {@link #put(ChunkId, ByteBuffer)}. */
@@ -389,7 +390,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
                 } finally {
                     segments.close();
                     index.close();
-                    folderLock.close();
+                    directoryLock.close();
                 }
             }
         } finally {
@@ -468,7 +469,7 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         life.readLock().lock();
         if (closed) {
             life.readLock().unlock();
-            throw new IOException("the chunk store in " + folder + " is closed");
+            throw new IOException("the chunk store in " + directory + " is closed");
         }
     }
 

@@ -13,11 +13,11 @@ import java.nio.file.StandardOpenOption;
 final class DirectoryLock implements AutoCloseable {
     private final FileChannel channel;
 
-    DirectoryLock(Path folder) throws IOException {
-        channel = FileChannel.open(folder.resolve("lock"), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
+    DirectoryLock(Path directory) throws IOException {
+        channel = FileChannel.open(directory.resolve("lock"), StandardOpenOption.CREATE, StandardOpenOption.WRITE);
         if (!tryLock()) {
             channel.close();
-            throw new IOException("the chunk store in " + folder
+            throw new IOException("the chunk store in " + directory
                     + " is in use by another process: stop that process, or use another data directory");
         }
     }

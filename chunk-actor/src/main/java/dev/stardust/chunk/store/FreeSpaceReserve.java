@@ -15,12 +15,12 @@ public final class FreeSpaceReserve {
 
     private static final long CHECK_INTERVAL_BYTES = 32L << 20;
 
-    private final Path folder;
+    private final Path directory;
     private long uncheckedBytes;
 
     /** Creates a monitor for a directory that is about to receive a lot of data. */
-    public FreeSpaceReserve(Path folder) {
-        this.folder = folder;
+    public FreeSpaceReserve(Path directory) {
+        this.directory = directory;
     }
 
     /** Counts written bytes, and calls {@link #require} after every 32 MiB. */
@@ -28,7 +28,7 @@ public final class FreeSpaceReserve {
         uncheckedBytes += bytes;
         if (uncheckedBytes > CHECK_INTERVAL_BYTES) {
             uncheckedBytes = 0;
-            require(folder);
+            require(directory);
         }
     }
 
@@ -36,16 +36,16 @@ public final class FreeSpaceReserve {
      * Returns how many more free bytes are needed to write {@code bytes} into a directory and keep the reserve; 0 if
      * they fit.
      */
-    public static long missing(Path folder, long bytes) {
-        java.io.File disk = folder.toFile();
+    public static long missing(Path directory, long bytes) {
+        java.io.File disk = directory.toFile();
         long reserve = Math.min(RESERVE_BYTES, disk.getTotalSpace() / RESERVE_DIVISOR);
         return Math.max(0, bytes + reserve - disk.getUsableSpace());
     }
 
     /** Throws {@link DiskFullException} if the directory's file system has less free space than the reserve. */
-    public static void require(Path folder) throws IOException {
-        if (missing(folder, 0) > 0) {
-            throw new DiskFullException(folder);
+    public static void require(Path directory) throws IOException {
+        if (missing(directory, 0) > 0) {
+            throw new DiskFullException(directory);
         }
     }
 }

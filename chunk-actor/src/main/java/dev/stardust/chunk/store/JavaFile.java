@@ -80,7 +80,7 @@ final class JavaFile implements FileAccess {
             }
         } catch (IOException e) {
             // Java reports the cause only as localized text, so check the free space instead.
-            throw folder().getUsableSpace() < PIECE_BYTES ? new DiskFullException(path) : e;
+            throw directory().getUsableSpace() < PIECE_BYTES ? new DiskFullException(path) : e;
         }
     }
 
@@ -113,11 +113,11 @@ final class JavaFile implements FileAccess {
     @Override
     public void statfs(long address) {
         UnsafeApi.putLong(address + NativeFile.BLOCK_BYTES_AT, 1);
-        UnsafeApi.putLong(address + NativeFile.BLOCKS_AT, folder().getTotalSpace());
-        UnsafeApi.putLong(address + NativeFile.AVAILABLE_AT, folder().getUsableSpace());
+        UnsafeApi.putLong(address + NativeFile.BLOCKS_AT, directory().getTotalSpace());
+        UnsafeApi.putLong(address + NativeFile.AVAILABLE_AT, directory().getUsableSpace());
     }
 
-    private File folder() {
+    private File directory() {
         return path.toAbsolutePath().getParent().toFile();
     }
 

@@ -33,8 +33,8 @@ final class LinuxFile implements FileAccess {
         }
     }
 
-    static void syncFolder(Path folder) throws IOException {
-        try (LinuxFile f = new LinuxFile(folder, OpenFlags.O_RDONLY.intValue())) {
+    static void syncDirectory(Path directory) throws IOException {
+        try (LinuxFile f = new LinuxFile(directory, OpenFlags.O_RDONLY.intValue())) {
             if (Posix.LIBC.fsync(f.fd()) < 0) {
                 throw f.error("cannot sync");
             }

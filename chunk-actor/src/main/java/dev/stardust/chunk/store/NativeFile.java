@@ -69,11 +69,11 @@ public class NativeFile implements AutoCloseable {
     }
 
     /** Syncs a directory, so that earlier creations, renames and deletions in it are durable. */
-    public static void syncDirectory(Path folder) throws IOException {
+    public static void syncDirectory(Path directory) throws IOException {
         if (HostSystem.IS_LINUX) {
-            LinuxFile.syncFolder(folder);
+            LinuxFile.syncDirectory(directory);
         } else {
-            AtomicWrite.syncDirectory(folder);
+            AtomicWrite.syncDirectory(directory);
         }
     }
 

@@ -1,6 +1,6 @@
 package dev.stardust.chunk.store;
 
-import dev.stardust.chunk.file.SealedJson;
+import dev.stardust.chunk.store.file.SealedJson;
 import dev.stardust.cluster.metrics.Measurements;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -27,8 +27,8 @@ final class Quarantine {
     /** The content of the file. */
     record Places(List<Place> records) {}
 
-    Quarantine(Path folder) throws IOException {
-        file = folder.resolve("quarantine.json");
+    Quarantine(Path directory) throws IOException {
+        file = directory.resolve("quarantine.json");
         if (Files.exists(file)) {
             places.addAll(SealedJson.read(file, KIND, VERSION, Places.class).records());
         }

@@ -76,7 +76,7 @@ public final class Scrubber {
     private List<Damage> scrub(int segment) throws IOException {
         List<Damage> here = new ArrayList<>();
         SegmentIndex expected = store.records(segment);
-        try (DiskReader disk = DiskReader.open(SegmentFile.path(store.folder(), segment))) {
+        try (DiskReader disk = DiskReader.open(SegmentFile.path(store.directory(), segment))) {
             for (int i = 0; i < expected.count(); i++) {
                 int offset = expected.offset(i);
                 if (index.contains(expected.fingerprint(i), ChunkIndex.place(segment, offset))) {

@@ -82,7 +82,7 @@ public enum SegmentDirectory {
             throw new IOException("cannot use " + parent + " for " + this + ": the chunks of " + this + " are in "
                     + Files.readSymbolicLink(current) + ". Move that directory to " + target + " first");
         }
-        DurableFolder.create(store);
+        DurableDirectory.create(store);
         AtomicWrite.to(current).durable().link(target);
     }
 
@@ -91,7 +91,7 @@ public enum SegmentDirectory {
             throw new IOException("cannot use " + target.getParent() + " for " + this
                     + ": it is not a directory that the node's user can write. Create it, or mount its device");
         }
-        Files.createDirectories(target, OwnerOnly.folder());
+        Files.createDirectories(target, OwnerOnly.directory());
         if (!SegmentReader.list(target).isEmpty()) {
             throw new IOException(
                     "cannot use " + target + " for " + this

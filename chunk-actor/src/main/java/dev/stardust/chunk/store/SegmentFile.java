@@ -14,7 +14,7 @@ import org.slf4j.LoggerFactory;
 final class SegmentFile implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SegmentFile.class);
 
-    private final Path folder;
+    private final Path directory;
     private final int number;
     private final NativeFile file;
     private final UUID store;
@@ -22,8 +22,8 @@ final class SegmentFile implements AutoCloseable {
     private long end;
     private long damagedBytes;
 
-    private SegmentFile(Path folder, int number, NativeFile file, SegmentFormat.FileHeader header, long end) {
-        this.folder = folder;
+    private SegmentFile(Path directory, int number, NativeFile file, SegmentFormat.FileHeader header, long end) {
+        this.directory = directory;
         this.number = number;
         this.file = file;
         this.store = header.store();
@@ -31,14 +31,14 @@ final class SegmentFile implements AutoCloseable {
         this.end = end;
     }
 
-    static Path path(Path folder, int number) {
-        return SegmentDirectory.of(number).path(folder).resolve("%08d.seg".formatted(number));
+    static Path path(Path directory, int number) {
+        return SegmentDirectory.of(number).path(directory).resolve("%08d.seg".formatted(number));
     }
 
     /** Creates an empty segment, durably. On an error, no file is left behind. */
-    static SegmentFile create(Path folder, int number, SegmentFormat.FileHeader fields, FileOpener opener)
+    static SegmentFile create(Path directory, int number, SegmentFormat.FileHeader fields, FileOpener opener)
             throws IOException {
-        Path path = path(folder, number);
+        Path path = path(directory, number);
         NativeFile file = opener.create(path);
         try {
             try (NativeBuffer header = new NativeBuffer(SegmentFormat.HEADER_BYTES)) {
@@ -46,7 +46,7 @@ final class SegmentFile implements AutoCloseable {
                 file.write(0, header.address(), SegmentFormat.HEADER_BYTES);
                 file.sync();
                 NativeFile.syncDirectory(path.getParent());
-                return new SegmentFile(folder, number, file, fields, SegmentFormat.HEADER_BYTES);
+                return new SegmentFile(directory, number, file, fields, SegmentFormat.HEADER_BYTES);
             }
         } catch (IOException e) {
             file.close();
@@ -56,10 +56,10 @@ final class SegmentFile implements AutoCloseable {
     }
 
     /** Opens an existing segment without reading its records. */
-    static SegmentFile open(Path folder, int number, FileOpener opener) throws IOException {
-        NativeFile file = opener.openWrite(path(folder, number));
+    static SegmentFile open(Path directory, int number, FileOpener opener) throws IOException {
+        NativeFile file = opener.openWrite(path(directory, number));
         try {
-            return new SegmentFile(folder, number, file, readHeader(file, number), file.size());
+            return new SegmentFile(directory, number, file, readHeader(file, number), file.size());
         } catch (IOException e) {
             file.close();
             throw e;
@@ -72,7 +72,7 @@ final class SegmentFile implements AutoCloseable {
      */
     SegmentIndex index() throws IOException {
 
-        SegmentIndex index = SegmentIndex.read(folder, number, store, end);
+        SegmentIndex index = SegmentIndex.read(directory, number, store, end);
         if (index == null) {
             index = new SegmentIndex();
             new SegmentScanner(file, end, false, isEncrypted()).scan(index::add);
@@ -88,7 +88,7 @@ final class SegmentFile implements AutoCloseable {
      * runs recovery.
      */
     SegmentIndex newest() throws IOException {
-        SegmentIndex index = SegmentIndex.read(folder, number, store, end);
+        SegmentIndex index = SegmentIndex.read(directory, number, store, end);
         if (index == null) {
             return recover();
         }
@@ -111,7 +111,7 @@ final class SegmentFile implements AutoCloseable {
     /** Truncates the segment, durably. */
     void cut(long newEnd) throws IOException {
         // Delete the index file: once the segment grows back to its old length, the stale index would look valid.
-        Files.deleteIfExists(SegmentIndex.path(folder, number));
+        Files.deleteIfExists(SegmentIndex.path(directory, number));
         NativeFile.syncDirectory(file.path().getParent());
         file.truncate(newEnd);
         file.sync();
@@ -121,7 +121,7 @@ final class SegmentFile implements AutoCloseable {
     /** Writes the segment's index file. The index is optional, so a full disk only causes a warning. */
     void writeIndex(SegmentIndex index) throws IOException {
         try {
-            index.write(folder, number, store);
+            index.write(directory, number, store);
         } catch (DiskFullException e) {
             LOG.warn(
                     "cannot write the index of segment {}, so it will be scanned when the chunk store is next"

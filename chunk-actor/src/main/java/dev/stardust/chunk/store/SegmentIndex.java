@@ -52,8 +52,8 @@ final class SegmentIndex {
         void entry(long fingerprint, int offset);
     }
 
-    static Path path(Path folder, int segment) {
-        return SegmentDirectory.of(segment).path(folder).resolve("%08d.idx".formatted(segment));
+    static Path path(Path directory, int segment) {
+        return SegmentDirectory.of(segment).path(directory).resolve("%08d.idx".formatted(segment));
     }
 
     /** Adds a record, which must follow all earlier ones. */
@@ -162,7 +162,7 @@ final class SegmentIndex {
     }
 
     /** Writes the index file next to its segment, atomically. */
-    void write(Path folder, int segment, UUID store) throws IOException {
+    void write(Path directory, int segment, UUID store) throws IOException {
         int bytes = HEADER_BYTES + count * ENTRY_BYTES;
         ByteBuffer b = new NativeBuffer(bytes + Integer.BYTES).buffer();
         b.putLong(0, MAGIC);
@@ -180,12 +180,12 @@ final class SegmentIndex {
             b.putInt(HEADER_BYTES + i * ENTRY_BYTES + 8, units[i]);
         }
         b.putInt(bytes, SegmentFormat.crc(b, 0, bytes));
-        AtomicFile.write(path(folder, segment), b);
+        AtomicFile.write(path(directory, segment), b);
     }
 
     /** Estimates a segment's record count from the size of its index file; 0 if there is no such file. */
-    static int expected(Path folder, int segment) throws IOException {
-        Path path = path(folder, segment);
+    static int expected(Path directory, int segment) throws IOException {
+        Path path = path(directory, segment);
         if (!Files.exists(path)) {
             return 0;
         }
@@ -194,8 +194,8 @@ final class SegmentIndex {
     }
 
     /** Reads a segment's index file. Returns null if it is missing, damaged or does not match the segment. */
-    static SegmentIndex read(Path folder, int segment, UUID store, long segmentBytes) throws IOException {
-        Path path = path(folder, segment);
+    static SegmentIndex read(Path directory, int segment, UUID store, long segmentBytes) throws IOException {
+        Path path = path(directory, segment);
         if (!Files.exists(path)) {
             return null;
         }

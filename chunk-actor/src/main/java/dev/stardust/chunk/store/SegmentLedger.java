@@ -27,11 +27,11 @@ final class SegmentLedger {
     /** The stored bytes of each segment. */
     private final Map<Integer, Long> storedBytes = new HashMap<>();
 
-    SegmentLedger(Path folder, int segmentBytes, FileOpener opener, ChunkIndex index, Quarantine quarantine)
+    SegmentLedger(Path dir, int segmentBytes, FileOpener opener, ChunkIndex index, Quarantine quarantine)
             throws IOException {
         this.index = index;
         this.quarantine = quarantine;
-        segments = SegmentLog.open(folder, segmentBytes, opener, new Loader());
+        segments = SegmentLog.open(dir, segmentBytes, opener, new Loader());
         quarantine.retain(number -> segments.file(number) != null);
     }
 

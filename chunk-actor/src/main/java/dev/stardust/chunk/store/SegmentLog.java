@@ -20,7 +20,7 @@ import java.util.concurrent.ConcurrentHashMap;
  * directory. All older segments are full and have an index file. Callers serialize all changes and {@link #records}.
  */
 final class SegmentLog implements AutoCloseable {
-    private final Path folder;
+    private final Path directory;
     private final int segmentBytes;
     private final FileOpener opener;
     private final ConcurrentHashMap<Integer, SegmentFile> files = new ConcurrentHashMap<>();
@@ -46,14 +46,14 @@ final class SegmentLog implements AutoCloseable {
         void segment(int number, SegmentIndex index);
     }
 
-    private SegmentLog(Path folder, int segmentBytes, FileOpener opener) {
-        this.folder = folder;
+    private SegmentLog(Path directory, int segmentBytes, FileOpener opener) {
+        this.directory = directory;
         this.segmentBytes = segmentBytes;
         this.opener = opener;
     }
 
-    static SegmentLog open(Path folder, int segmentBytes, FileOpener opener, Visitor visitor) throws IOException {
-        SegmentLog log = new SegmentLog(folder, segmentBytes, opener);
+    static SegmentLog open(Path directory, int segmentBytes, FileOpener opener, Visitor visitor) throws IOException {
+        SegmentLog log = new SegmentLog(directory, segmentBytes, opener);
         try {
             log.load(visitor);
             return log;
@@ -64,12 +64,12 @@ final class SegmentLog implements AutoCloseable {
     }
 
     private void load(Visitor visitor) throws IOException {
-        for (SegmentDirectory directory : SegmentDirectory.values()) {
-            if (directory.isAttached(folder)) {
-                if (directory != SegmentDirectory.MAIN) {
-                    locks.add(directory.lock(folder));
+        for (SegmentDirectory dir : SegmentDirectory.values()) {
+            if (dir.isAttached(directory)) {
+                if (dir != SegmentDirectory.MAIN) {
+                    locks.add(dir.lock(directory));
                 }
-                load(directory, visitor);
+                load(dir, visitor);
             }
         }
         if (uuid == null) {
@@ -78,10 +78,10 @@ final class SegmentLog implements AutoCloseable {
         keys = new SegmentKeys(uuid, () -> key);
     }
 
-    private void load(SegmentDirectory directory, Visitor visitor) throws IOException {
-        List<Integer> numbers = SegmentReader.list(directory.path(folder));
+    private void load(SegmentDirectory dir, Visitor visitor) throws IOException {
+        List<Integer> numbers = SegmentReader.list(dir.path(directory));
         if (!numbers.isEmpty()) {
-            Path newest = SegmentFile.path(folder, numbers.get(numbers.size() - 1));
+            Path newest = SegmentFile.path(directory, numbers.get(numbers.size() - 1));
             if (SegmentFile.hasIncompleteHeader(newest)) {
                 Files.delete(newest);
                 numbers = numbers.subList(0, numbers.size() - 1);
@@ -89,12 +89,12 @@ final class SegmentLog implements AutoCloseable {
         }
         long expected = 0;
         for (int number : numbers) {
-            expected += SegmentIndex.expected(folder, number);
+            expected += SegmentIndex.expected(directory, number);
         }
         visitor.expect(expected);
         for (int i = 0; i < numbers.size(); i++) {
             int number = numbers.get(i);
-            SegmentFile file = SegmentFile.open(folder, number, opener);
+            SegmentFile file = SegmentFile.open(directory, number, opener);
             files.put(number, file);
             if (uuid != null && !uuid.equals(file.store())) {
                 throw new IOException(file.file().path() + " belongs to another chunk store: move it away");
@@ -107,7 +107,7 @@ final class SegmentLog implements AutoCloseable {
             SegmentIndex index = newest ? file.newest() : file.index();
             visitor.segment(number, index);
             if (newest) {
-                tails.put(directory, new Tail(file, index));
+                tails.put(dir, new Tail(file, index));
             }
         }
     }
@@ -127,7 +127,7 @@ final class SegmentLog implements AutoCloseable {
     /** Sets the key. An encrypted segment is started at once, because it marks the store as encrypted. */
     void encryptWith(DataKey next) throws IOException {
         if (keyId.isPresent() && keyId.getAsLong() != next.id()) {
-            throw new IOException("the chunk store in " + folder
+            throw new IOException("the chunk store in " + directory
                     + " is encrypted with another key: start the node with the keys of its own cluster");
         }
         key = Optional.of(next);
@@ -142,8 +142,8 @@ final class SegmentLog implements AutoCloseable {
         return home;
     }
 
-    void setHome(SegmentDirectory directory) {
-        home = directory;
+    void setHome(SegmentDirectory dir) {
+        home = dir;
     }
 
     /** Returns the store's id. */
@@ -186,8 +186,8 @@ final class SegmentLog implements AutoCloseable {
             if (HostSystem.HERE == HostSystem.WINDOWS) {
                 gone.file().close(); // Windows cannot delete an open file.
             }
-            Files.delete(SegmentFile.path(folder, number));
-            Files.deleteIfExists(SegmentIndex.path(folder, number));
+            Files.delete(SegmentFile.path(directory, number));
+            Files.deleteIfExists(SegmentIndex.path(directory, number));
             NativeFile.syncDirectory(gone.file().path().getParent());
             if (HostSystem.IS_LINUX) {
                 gone.file()
@@ -207,17 +207,17 @@ final class SegmentLog implements AutoCloseable {
      *
      * @throws DiskFullException if the disk is full; the log is then unchanged
      */
-    Appended append(SegmentDirectory directory, StoredChunk chunk) throws IOException {
+    Appended append(SegmentDirectory dir, StoredChunk chunk) throws IOException {
         int stored = chunk.bytes().remaining() + (isEncrypted() ? DataKey.OVERHEAD_BYTES : 0);
         int length = SegmentFormat.align(SegmentFormat.RECORD_HEADER_BYTES + stored);
-        SegmentFile active = active(directory);
+        SegmentFile active = active(dir);
         if (active == null || active.end() + length > segmentBytes || active.isEncrypted() != isEncrypted()) {
-            roll(directory);
-            active = active(directory);
+            roll(dir);
+            active = active(dir);
         }
         SegmentFormat.putRecord(record.buffer(), chunk, isEncrypted() ? keys.of(active.number()) : null);
         int offset = active.append(record.address(), length);
-        tails.get(directory).records().add(SegmentFormat.recordHeader(record.buffer()), offset);
+        tails.get(dir).records().add(SegmentFormat.recordHeader(record.buffer()), offset);
         return new Appended(ChunkIndex.place(active.number(), offset), length, stored);
     }
 
@@ -225,18 +225,18 @@ final class SegmentLog implements AutoCloseable {
     record Appended(long place, int recordBytes, int storedBytes) {}
 
     /** Starts a new segment in a directory. */
-    void roll(SegmentDirectory directory) throws IOException {
-        Tail full = tails.get(directory);
+    void roll(SegmentDirectory dir) throws IOException {
+        Tail full = tails.get(dir);
         if (full != null) {
             full.file().sync();
         }
         SegmentFile created = SegmentFile.create(
-                folder, directory.after(active(directory)), new SegmentFormat.FileHeader(uuid, keyId), opener);
+                directory, dir.after(active(dir)), new SegmentFormat.FileHeader(uuid, keyId), opener);
         if (full != null) {
             full.file().writeIndex(full.records());
         }
         files.put(created.number(), created);
-        tails.put(directory, new Tail(created, new SegmentIndex()));
+        tails.put(dir, new Tail(created, new SegmentIndex()));
     }
 
     /** Durably truncates the active segment after {@code kept}, a prefix of its records. */
@@ -248,7 +248,7 @@ final class SegmentLog implements AutoCloseable {
     /** Records which of a segment's records remain after holes were punched. */
     void setRecords(int number, SegmentIndex rest) throws IOException {
         if (isActive(number)) {
-            Files.deleteIfExists(SegmentIndex.path(folder, number));
+            Files.deleteIfExists(SegmentIndex.path(directory, number));
             tails.put(SegmentDirectory.of(number), new Tail(file(number), rest));
         } else {
             file(number).writeIndex(rest);
@@ -256,8 +256,8 @@ final class SegmentLog implements AutoCloseable {
     }
 
     /** Returns the segment that receives a directory's appends, or null while there is none. */
-    SegmentFile active(SegmentDirectory directory) {
-        Tail tail = tails.get(directory);
+    SegmentFile active(SegmentDirectory dir) {
+        Tail tail = tails.get(dir);
         return tail == null ? null : tail.file();
     }
 

@@ -26,21 +26,21 @@ import java.util.function.Supplier;
  * would kill the process and all its VMs. The page cache is shared either way.
  */
 public final class SegmentReader implements AutoCloseable {
-    private final Path folder;
+    private final Path directory;
     private final UUID store;
     private final Map<Integer, NativeFile> files = new HashMap<>();
     private final SegmentKeys keys;
     private boolean closed;
 
-    /** Reads from the store with this id in {@code folder}; files are opened when first read from. */
-    public SegmentReader(Path folder, UUID store) {
-        this(folder, store, Optional::empty);
+    /** Reads from the store with this id in {@code directory}; files are opened when first read from. */
+    public SegmentReader(Path directory, UUID store) {
+        this(directory, store, Optional::empty);
     }
 
     /** Also reads encrypted segments. */
-    public SegmentReader(Path folder, UUID store, Supplier<Optional<DataKey>> key) {
+    public SegmentReader(Path directory, UUID store, Supplier<Optional<DataKey>> key) {
         keys = new SegmentKeys(store, key);
-        this.folder = folder;
+        this.directory = directory;
         this.store = store;
     }
 
@@ -68,23 +68,22 @@ public final class SegmentReader implements AutoCloseable {
 
     /** Whether a tier's directory is closed to this process. */
     public boolean isOutOfReach(int segment) {
-        SegmentDirectory directory = SegmentDirectory.of(segment);
-        return directory != SegmentDirectory.MAIN
-                && directory.path(folder).toFile().list() == null;
+        SegmentDirectory dir = SegmentDirectory.of(segment);
+        return dir != SegmentDirectory.MAIN && dir.path(directory).toFile().list() == null;
     }
 
     /** Returns the owner's latest repair note for a damaged chunk. */
-    public Optional<MendNote> mended(ChunkId id) {
-        return MendNote.read(folder, id);
+    public Optional<RepairNote> mended(ChunkId id) {
+        return RepairNote.read(directory, id);
     }
 
     private synchronized NativeFile file(int segment) throws IOException {
         if (closed) {
-            throw new IOException("the reader of " + folder + " is closed");
+            throw new IOException("the reader of " + directory + " is closed");
         }
         NativeFile open = files.get(segment);
         if (open == null) {
-            open = NativeFile.openRead(SegmentFile.path(folder, segment));
+            open = NativeFile.openRead(SegmentFile.path(directory, segment));
             try {
                 UUID found = SegmentFile.readHeader(open, segment).store();
                 if (!found.equals(store)) {
@@ -110,9 +109,9 @@ public final class SegmentReader implements AutoCloseable {
     }
 
     /** Returns the numbers of the segments in a directory, ascending. */
-    static List<Integer> list(Path folder) throws IOException {
+    static List<Integer> list(Path directory) throws IOException {
         List<Integer> numbers = new ArrayList<>();
-        try (DirectoryStream<Path> paths = Files.newDirectoryStream(folder, "[0-9]*.seg")) {
+        try (DirectoryStream<Path> paths = Files.newDirectoryStream(directory, "[0-9]*.seg")) {
             for (Path p : paths) {
                 String name = p.getFileName().toString();
                 if (name.matches("\\d{8}\\.seg")) {

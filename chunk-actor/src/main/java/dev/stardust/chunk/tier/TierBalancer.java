@@ -106,7 +106,7 @@ public final class TierBalancer {
     }
 
     private Path heatFile() {
-        return store.folder().resolve("heat");
+        return store.directory().resolve("heat");
     }
 
     /** Whether chunks can move down at all. */
@@ -236,7 +236,7 @@ public final class TierBalancer {
                                             clockS.getAsLong() - Math.min(MAX_SCAN_INTERVAL_S, limits.coldAfterS()))));
             if (moveWhatFits(ids, mover.home()) < ids.size()) {
                 throw new IOException("L2 has no space for the chunks in "
-                        + directory.path(store.folder()).toRealPath() + ": enlarge L2, or add a lower tier");
+                        + directory.path(store.directory()).toRealPath() + ": enlarge L2, or add a lower tier");
             }
             mover.removeIfUnused(segment);
         }
@@ -399,7 +399,7 @@ public final class TierBalancer {
     }
 
     private File device(SegmentDirectory directory) {
-        return directory.path(store.folder()).toFile();
+        return directory.path(store.directory()).toFile();
     }
 
     /** Returns the memory that records when each chunk was last used. */

@@ -82,7 +82,7 @@ public record DiskExtension(ChunkTier chunks, SharedMaps maps) {
 
     /** Gives a disk that no process has open a size that was staged. */
     public void apply(DiskLayers disk, long sizeBytes) throws IOException {
-        try (MachineDisk open = MachineDisk.open(disk, MachineDisk.Ground.of(chunks), MachineDisk.Use.WRITE)) {
+        try (MachineDisk open = MachineDisk.open(disk, MachineDisk.BaseLayer.of(chunks), MachineDisk.Use.WRITE)) {
             open.resizer().extend(sizeBytes);
         } finally {
             settle(disk, sizeBytes);

@@ -69,11 +69,11 @@ public record DiskLayers(Path extents, Path delta, int ground, int top) {
     }
 
     /** Deletes all writes to the disks in a directory, which resets them to their original images. */
-    public static void clear(Path folder) throws IOException {
+    public static void clear(Path directory) throws IOException {
         // Delete the first deltas first: a multi-layer disk without one cannot be opened, so a crash exposes no wrong
         // data.
         for (String files : List.of("*" + DeltaEncryption.SUFFIX, "*.delta", "*.delta.*", "*.extents.*")) {
-            try (DirectoryStream<Path> written = Files.newDirectoryStream(folder, files)) {
+            try (DirectoryStream<Path> written = Files.newDirectoryStream(directory, files)) {
                 for (Path file : written) {
                     Files.deleteIfExists(file);
                 }

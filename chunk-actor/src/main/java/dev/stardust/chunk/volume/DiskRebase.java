@@ -61,7 +61,7 @@ public final class DiskRebase {
         }
         Path delta = with(disk.delta(), NEW);
         Files.deleteIfExists(delta);
-        try (MachineDisk old = MachineDisk.open(disk, MachineDisk.Ground.of(chunks), MachineDisk.Use.READ)) {
+        try (MachineDisk old = MachineDisk.open(disk, MachineDisk.BaseLayer.of(chunks), MachineDisk.Use.READ)) {
             try (DeltaVolume copy = DeltaVolume.open(delta, ManifestVolume.of(target, chunks), root)
                     .leavingHeadroom()) {
                 DirtyBlocks different = new DirtyBlocks(DeltaFormat.blocks(ground.sizeBytes()));

@@ -13,13 +13,17 @@ public final class DiskResizer {
     private final Object maintenanceLock;
     private final LayerStack stack;
     private final DiskLayers files;
-    private final MachineDisk.Ground grounds;
+    private final MachineDisk.BaseLayer grounds;
 
     /** Null unless the disk is growing. Guarded by the disk's lock. */
     private DiskMirror mirror;
 
     DiskResizer(
-            MachineDisk disk, Object maintenanceLock, LayerStack stack, DiskLayers files, MachineDisk.Ground grounds) {
+            MachineDisk disk,
+            Object maintenanceLock,
+            LayerStack stack,
+            DiskLayers files,
+            MachineDisk.BaseLayer grounds) {
         this.disk = disk;
         this.maintenanceLock = maintenanceLock;
         this.stack = stack;

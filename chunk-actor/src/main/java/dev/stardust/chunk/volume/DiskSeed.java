@@ -100,7 +100,7 @@ public record DiskSeed(SharedMaps maps, ChunkTier chunks) {
 
     /** Writes to the disk what a manifest and the batches after it have in place of the disk's chunks. {@code step} runs for each block and batch. */
     public void overwrite(DiskLayers files, ChunkId base, List<WriteBatch> batches, Runnable step) throws IOException {
-        try (MachineDisk disk = MachineDisk.open(files, MachineDisk.Ground.of(chunks), MachineDisk.Use.WRITE);
+        try (MachineDisk disk = MachineDisk.open(files, MachineDisk.BaseLayer.of(chunks), MachineDisk.Use.WRITE);
                 Volume content = ManifestVolume.of(manifest(base, disk.sizeBytes()), chunks)) {
             DirtyBlocks blocks =
                     difference(ChunkId.ofHex(disk.transfer().chunks().ground()), base, disk.sizeBytes());

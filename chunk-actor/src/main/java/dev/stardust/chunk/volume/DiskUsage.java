@@ -20,7 +20,7 @@ public record DiskUsage(long logicalBytes, long deltaBytes, long writtenBytes) {
         long deltaBytes = 0;
         long writtenBytes = 0;
         if (Files.exists(files.delta())) {
-            try (MachineDisk disk = MachineDisk.open(files, MachineDisk.Ground.of(chunks), MachineDisk.Use.FROZEN)) {
+            try (MachineDisk disk = MachineDisk.open(files, MachineDisk.BaseLayer.of(chunks), MachineDisk.Use.FROZEN)) {
                 DirtyBlocks written = disk.deltaBlocks();
                 data.addAll(disk.chunks().overlayBlocks());
                 data.removeAll(written);

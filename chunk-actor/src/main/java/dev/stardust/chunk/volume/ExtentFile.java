@@ -28,7 +28,7 @@ import java.util.zip.CRC32C;
 
 /**
  * One file with the locations of extents: a whole {@link ExtentMap}, or one of its parts. It is memory-mapped, so it uses
- * no heap, and a worker sees the updates that an {@link ArrivingMap} makes. Little-endian, except for the UUID.
+ * no heap, and a worker sees the updates that an {@link LazyMap} makes. Little-endian, except for the UUID.
  *
  * <pre>
  *   0  magic "SDEXTENT"                      entry, 56 bytes, ascending, not overlapping

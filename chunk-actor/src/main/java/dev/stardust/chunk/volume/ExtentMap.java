@@ -75,7 +75,7 @@ public final class ExtentMap implements Extents {
     }
 
     /**
-     * Like {@link #write}, but allows missing chunks. An {@link ArrivingMap} records their locations once they are
+     * Like {@link #write}, but allows missing chunks. An {@link LazyMap} records their locations once they are
      * fetched.
      */
     public static void writeArriving(Path file, Manifest manifest, ChunkId root, ChunkStore store) throws IOException {

@@ -9,7 +9,7 @@ import java.util.Objects;
  * The base class of read-only disks that consist of extents. Subclasses provide each extent's bytes, and gaps read as
  * zeros.
  */
-abstract class ExtentVolume extends ReadOnlyVolume {
+public abstract class ExtentVolume extends ReadOnlyVolume {
     private final Extents extents;
 
     ExtentVolume(Extents extents) {

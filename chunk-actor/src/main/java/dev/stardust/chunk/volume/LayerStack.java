@@ -20,7 +20,7 @@ final class LayerStack {
     private static final int MERGED_BLOCKS = 4096;
 
     private final DiskLayers files;
-    private final MachineDisk.Ground grounds;
+    private final MachineDisk.BaseLayer grounds;
     private final MachineDisk.Use use;
 
     /** The layers above the chunks, by number. */
@@ -35,7 +35,7 @@ final class LayerStack {
     /** The next top layer, created in advance. */
     private DeltaVolume next;
 
-    LayerStack(DiskLayers files, MachineDisk.Ground grounds, MachineDisk.Use use) {
+    LayerStack(DiskLayers files, MachineDisk.BaseLayer grounds, MachineDisk.Use use) {
         this.files = files;
         this.grounds = grounds;
         this.use = use;

@@ -28,7 +28,7 @@ public final class MachineDisk implements Volume {
 
     /** Opens the read-only chunks at the bottom of the disk. */
     @FunctionalInterface
-    public interface Ground {
+    public interface BaseLayer {
         /** Returns the volume that the extent map describes. */
         Volume open(ExtentMap map) throws IOException;
 
@@ -39,13 +39,13 @@ public final class MachineDisk implements Volume {
         }
 
         /** Returns a ground that reads chunks by their ids. */
-        static Ground of(ChunkReader chunks) {
+        static BaseLayer of(ChunkReader chunks) {
             return withOverlays(map -> new TierVolume(map, chunks));
         }
 
         /** Returns a ground that also opens overlays with {@code anyMap}. */
-        static Ground withOverlays(Ground anyMap) {
-            return new Ground() {
+        static BaseLayer withOverlays(BaseLayer anyMap) {
+            return new BaseLayer() {
                 @Override
                 public Volume open(ExtentMap map) throws IOException {
                     return anyMap.open(map);
@@ -62,7 +62,7 @@ public final class MachineDisk implements Volume {
     private static final long REST_NS = 1_000_000;
 
     private final DiskLayers files;
-    private final Ground grounds;
+    private final BaseLayer grounds;
     private final Use use;
     private final LayerStack stack;
 
@@ -75,7 +75,7 @@ public final class MachineDisk implements Volume {
     private volatile boolean closing;
     private boolean closed;
 
-    private MachineDisk(DiskLayers files, Ground grounds, Use use) {
+    private MachineDisk(DiskLayers files, BaseLayer grounds, Use use) {
         this.files = files;
         this.grounds = grounds;
         this.use = use;
@@ -89,7 +89,7 @@ public final class MachineDisk implements Volume {
      * @throws CorruptChunkException if a file is damaged or missing
      * @throws IOException if the disk is open in a conflicting mode
      */
-    public static MachineDisk open(DiskLayers files, Ground grounds, Use use) throws IOException {
+    public static MachineDisk open(DiskLayers files, BaseLayer grounds, Use use) throws IOException {
         MachineDisk disk = new MachineDisk(files, grounds, use);
         try {
             disk.stack.open();

@@ -53,7 +53,7 @@ final class MapLocations {
         if (extents.length == 0) {
             return;
         }
-        try (ArrivingMap writer = ArrivingMap.open(path, file.root())
+        try (LazyMap writer = LazyMap.open(path, file.root())
                 .orElseThrow(() -> new IOException("the extent map " + path + " is damaged: restart its VMs"))) {
             for (int i : extents) {
                 if (!file.isHere(i) || !store.mover().keepIfAt(file.id(i), file.segment(i), file.recordOffset(i))) {
@@ -65,7 +65,7 @@ final class MapLocations {
         }
     }
 
-    private void locate(int i, ArrivingMap writer) throws IOException {
+    private void locate(int i, LazyMap writer) throws IOException {
         ChunkLocation at = store.locateToKeep(file.id(i)).orElse(null);
         if (at == null) {
             complete = false;

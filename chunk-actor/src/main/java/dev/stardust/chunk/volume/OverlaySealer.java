@@ -44,7 +44,7 @@ public final class OverlaySealer {
      */
     public static Result seal(DiskLayers files, DedupBatch batch, ChunkTier chunks, ChunkSink sink) throws IOException {
         DiskLayers layers = new DiskLayers(files.extents(), files.delta(), batch.ground(), batch.top());
-        try (MachineDisk disk = MachineDisk.open(layers, MachineDisk.Ground.of(chunks), MachineDisk.Use.FROZEN);
+        try (MachineDisk disk = MachineDisk.open(layers, MachineDisk.BaseLayer.of(chunks), MachineDisk.Use.FROZEN);
                 DataChunker chunker = new DataChunker(sink, FastCdc.DISK, 1)) {
             Optional<OverlayFiles> active = OverlayFiles.active(layers);
             Manifest previous = active.isEmpty()

@@ -1,6 +1,6 @@
 package dev.stardust.chunk.volume;
 
-import dev.stardust.chunk.store.MendNote;
+import dev.stardust.chunk.store.RepairNote;
 import dev.stardust.chunk.store.SegmentReader;
 import java.io.IOException;
 import java.util.Map;
@@ -11,8 +11,7 @@ import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 
 /**
- * Reads the chunks of an extent map, and asks the node to repair damaged ones. Such a read is retried until a {@link
- * MendNote} appears. It fails with the original error if the node finds no good copy or does not respond within a
+ * Reads the chunks of an extent map, and asks the node to repair damaged ones. Such a read is retried until a {@link RepairNote} appears. It fails with the original error if the node finds no good copy or does not respond within a
  * minute. Thread safe.
  */
 final class RepairingLoader implements ChunkCache.Loader {
@@ -23,7 +22,7 @@ final class RepairingLoader implements ChunkCache.Loader {
      *
      * @param before the note that existed before the request, which is not its response
      */
-    private record Asked(Optional<MendNote> before, long atNs) {}
+    private record Asked(Optional<RepairNote> before, long atNs) {}
 
     private final ExtentMap extents;
     private final SegmentReader segments;
@@ -54,7 +53,7 @@ final class RepairingLoader implements ChunkCache.Loader {
                 throw new ChunksAwaitedException(
                         extents.offset(i)); // It was evicted, and the next attempt requests it.
             }
-            Optional<MendNote> note = segments.mended(extents.id(i));
+            Optional<RepairNote> note = segments.mended(extents.id(i));
             if (note.isPresent() && note.get().isFound() && isReadAt(note.get(), i, address)) {
                 asked.remove(i);
                 return;
@@ -66,7 +65,7 @@ final class RepairingLoader implements ChunkCache.Loader {
         }
     }
 
-    private boolean isReadAt(MendNote note, int i, long address) {
+    private boolean isReadAt(RepairNote note, int i, long address) {
         try {
             segments.read(note.segment(), note.offset(), extents.id(i), extents.length(i), address);
             return true;
@@ -76,7 +75,7 @@ final class RepairingLoader implements ChunkCache.Loader {
     }
 
     /** Requests a repair, and returns whether to keep waiting for the response. */
-    private boolean requestRepair(int i, Optional<MendNote> note) {
+    private boolean requestRepair(int i, Optional<RepairNote> note) {
         long nowNs = clockNs.getAsLong();
         Asked first = asked.computeIfAbsent(i, extent -> new Asked(note, nowNs));
         if (note.isPresent() && !note.equals(first.before())) {

@@ -4,7 +4,7 @@ import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestPart;
 import dev.stardust.chunk.store.ChunkStore;
-import dev.stardust.chunk.store.DurableFolder;
+import dev.stardust.chunk.store.DurableDirectory;
 import dev.stardust.cluster.file.AtomicWrite;
 import dev.stardust.hypervisor.libc.HostSystem;
 import java.io.IOException;
@@ -101,7 +101,7 @@ public final class SharedMaps {
                 .durable()
                 .link(link.getParent()
                         .toRealPath()
-                        .relativize(file(store.folder(), root).toRealPath()));
+                        .relativize(file(store.directory(), root).toRealPath()));
     }
 
     /** Creates or refreshes the map of a manifest. Workers prefer it to a private map of that manifest. */
@@ -131,8 +131,8 @@ public final class SharedMaps {
 
     private synchronized void publishWhole(Manifest manifest, ChunkId root, ExtentFile.Kind kind) throws IOException {
         if (reopen(root).isEmpty() || refresh(root).isEmpty()) {
-            DurableFolder.create(directory(store.folder()));
-            ExtentMap.write(file(store.folder(), root), manifest, root, store, kind);
+            DurableDirectory.create(directory(store.directory()));
+            ExtentMap.write(file(store.directory(), root), manifest, root, store, kind);
         }
     }
 
@@ -142,7 +142,7 @@ public final class SharedMaps {
             return;
         }
         List<ManifestPart> parts = ManifestPart.of(manifest);
-        DurableFolder.create(partDirectory());
+        DurableDirectory.create(partDirectory());
         synchronized (this) {
             busy.add(parts);
         }
@@ -151,7 +151,7 @@ public final class SharedMaps {
                 publishPart(manifest, part);
             }
             synchronized (this) {
-                PartTable.write(file(store.folder(), root), manifest, root, parts, store.uuid());
+                PartTable.write(file(store.directory(), root), manifest, root, parts, store.uuid());
                 reopen(root);
             }
         } finally {
@@ -210,11 +210,11 @@ public final class SharedMaps {
         }
         ExtentFile whole = map.file(0);
         return refreshed.computeIfAbsent(
-                map.manifest(), root -> new MapLocations(file(store.folder(), root), whole, store));
+                map.manifest(), root -> new MapLocations(file(store.directory(), root), whole, store));
     }
 
     private Path partDirectory() {
-        return PartTable.partsOf(directory(store.folder()));
+        return PartTable.partsOf(directory(store.directory()));
     }
 
     /**
@@ -253,7 +253,7 @@ public final class SharedMaps {
 
     private synchronized Optional<ExtentMap> load(ChunkId root) {
         try {
-            ExtentMap map = ExtentMap.open(file(store.folder(), root));
+            ExtentMap map = ExtentMap.open(file(store.directory(), root));
             if (map.store().equals(store.uuid())) {
                 open.put(root, map);
                 return Optional.of(map);
@@ -343,7 +343,7 @@ public final class SharedMaps {
         Set<ChunkId> listed = new HashSet<>(inUse);
         boolean allKnown = true;
         for (ChunkId root : roots()) {
-            Path file = file(store.folder(), root);
+            Path file = file(store.directory(), root);
             boolean isUsed = used.contains(root) || (Integer) Files.getAttribute(file, "unix:nlink") > 1;
             if (!deleteUnless(isUsed, root, file)) {
                 Optional<ExtentMap> map = find(root);
@@ -379,7 +379,7 @@ public final class SharedMaps {
     }
 
     private synchronized List<ChunkId> roots() throws IOException {
-        return list(directory(store.folder()));
+        return list(directory(store.directory()));
     }
 
     private static List<ChunkId> list(Path directory) throws IOException {

@@ -1,8 +1,8 @@
 package dev.stardust.chunk.volume;
 
-import dev.stardust.chunk.memory.MemoryTierReader;
 import dev.stardust.chunk.store.SegmentDirectory;
 import dev.stardust.chunk.store.TierLevel;
+import dev.stardust.chunk.tier.memory.MemoryTierReader;
 import java.io.IOException;
 
 /**

@@ -35,8 +35,8 @@ class ArchiveImageTest {
     }
 
     /** Names in a directory of the image. */
-    private List<String> names(String folder) throws Exception {
-        return Stream.of(look("ls -p " + folder).split("\n"))
+    private List<String> names(String directory) throws Exception {
+        return Stream.of(look("ls -p " + directory).split("\n"))
                 .filter(line -> line.startsWith("/"))
                 .map(line -> line.split("/")[5])
                 .filter(name -> !name.equals(".") && !name.equals("..") && !name.equals("lost+found"))
@@ -341,14 +341,14 @@ class ArchiveImageTest {
         for (int i = random.nextInt(8); i >= 0; i--) {
             tar[random.nextInt(tar.length)] = (byte) random.nextInt(256);
         }
-        Path folder = Files.createTempDirectory("spool");
-        try (Spool spool = new Spool(folder, 1 << 20)) {
+        Path directory = Files.createTempDirectory("spool");
+        try (Spool spool = new Spool(directory, 1 << 20)) {
             new TarLayer(new MergedTree(), spool)
                     .apply("fuzz", new ByteArrayInputStream(tar, 0, tar.length - random.nextInt(tar.length / 2)));
         } catch (BadArchiveException e) {
             assertTrue(e.getMessage().startsWith("fuzz"), e.getMessage());
         } finally {
-            Files.delete(folder);
+            Files.delete(directory);
         }
     }
 }

@@ -5,7 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.chunk.file.Tool;
+import dev.stardust.chunk.store.file.Tool;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -283,9 +283,9 @@ class DamagedInputTest {
     }
 
     private void readTree(Path archive) throws IOException {
-        Path folder = Files.createDirectories(dir.resolve("tmp"));
-        try (Spool spool = new Spool(folder, ArchiveImage.MAX_BYTES)) {
-            ArchiveImage.read(archive, spool, folder);
+        Path directory = Files.createDirectories(dir.resolve("tmp"));
+        try (Spool spool = new Spool(directory, ArchiveImage.MAX_BYTES)) {
+            ArchiveImage.read(archive, spool, directory);
         }
     }
 

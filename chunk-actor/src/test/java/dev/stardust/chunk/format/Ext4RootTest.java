@@ -3,7 +3,7 @@ package dev.stardust.chunk.format;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.chunk.file.Tool;
+import dev.stardust.chunk.store.file.Tool;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
@@ -13,10 +13,10 @@ import org.junit.jupiter.api.io.TempDir;
 
 class Ext4RootTest {
     @Test
-    void theRootGetsTheOwnerAndModeOfADirectoryOrItsArchive(@TempDir Path folder) throws Exception {
-        Path source = Files.createDirectory(folder.resolve("data"));
+    void theRootGetsTheOwnerAndModeOfADirectoryOrItsArchive(@TempDir Path directory) throws Exception {
+        Path source = Files.createDirectory(directory.resolve("data"));
         Files.setPosixFilePermissions(source, PosixFilePermissions.fromString("rwx--x---"));
-        Path archive = folder.resolve("data.tar");
+        Path archive = directory.resolve("data.tar");
         Tool.run(
                 "tar",
                 "for a test",
@@ -30,7 +30,7 @@ class Ext4RootTest {
                         "-C",
                         source.toString(),
                         "."));
-        Path image = Files.createFile(folder.resolve("image"));
+        Path image = Files.createFile(directory.resolve("image"));
         Ext4.make(source, image);
 
         Ext4Root.copy(source, image);
@@ -40,7 +40,7 @@ class Ext4RootTest {
         Ext4Root.copy(archive, image);
         assertTrue(list(image).contains("/2/040750/70000/999/./"), list(image));
 
-        try (DiskFile disk = DiskFile.open(archive, folder.resolve("temporary"))) {
+        try (DiskFile disk = DiskFile.open(archive, directory.resolve("temporary"))) {
             disk.copyRootOf(archive);
             assertTrue(list(disk.path()).contains("/2/040750/70000/999/./"));
         }

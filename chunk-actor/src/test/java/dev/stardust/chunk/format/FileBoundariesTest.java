@@ -22,11 +22,11 @@ import org.junit.jupiter.api.io.TempDir;
 
 class FileBoundariesTest {
     @TempDir
-    Path folder;
+    Path directory;
 
     @Test
     void everySmallFileIsItsOwnChunkAndTheDiskIsUnchanged() throws IOException {
-        Path tree = Files.createDirectory(folder.resolve("tree"));
+        Path tree = Files.createDirectory(directory.resolve("tree"));
         Random random = new Random(1);
         List<ChunkId> files = new ArrayList<>();
         for (int i = 0; i < 300; i++) {
@@ -36,15 +36,15 @@ class FileBoundariesTest {
             Files.write(tree.resolve("zeros" + i), new byte[i * 50]);
             files.add(Blake3.hash(Arrays.copyOf(content, 8192)));
         }
-        try (ChunkStore store = ChunkStore.open(folder.resolve("store"));
-                DiskFile disk = DiskFile.open(tree, folder)) {
+        try (ChunkStore store = ChunkStore.open(directory.resolve("store"));
+                DiskFile disk = DiskFile.open(tree, directory)) {
             ChunkId root = new ImageImporter(store)
                     .importImage(disk, false, Progress.NONE)
                     .root();
             ManifestStore.forEach(root, store, files::remove);
             assertTrue(files.size() <= 3, "only a file that mke2fs has fragmented may be split: " + files.size());
-            ManifestFiles.copy(store, root, folder.resolve("copy"));
-            assertEquals(-1, Files.mismatch(disk.path(), folder.resolve("copy")));
+            ManifestFiles.copy(store, root, directory.resolve("copy"));
+            assertEquals(-1, Files.mismatch(disk.path(), directory.resolve("copy")));
         }
     }
 }

@@ -37,13 +37,13 @@ final class TestOci {
     }
 
     /** A layout for amd64 with gzipped layers, and a manifest for another platform. */
-    static void layout(Path folder, byte[]... layers) throws IOException {
-        layoutWith(folder, null, layers);
+    static void layout(Path directory, byte[]... layers) throws IOException {
+        layoutWith(directory, null, layers);
     }
 
     /** The same with a configuration. */
-    static void layoutWith(Path folder, JsonNode config, byte[]... layers) throws IOException {
-        Path blobs = Files.createDirectories(folder.resolve("blobs/sha256"));
+    static void layoutWith(Path directory, JsonNode config, byte[]... layers) throws IOException {
+        Path blobs = Files.createDirectories(directory.resolve("blobs/sha256"));
         List<Map<String, Object>> descriptors = new ArrayList<>();
         for (byte[] layer : layers) {
             descriptors.add(blob(blobs, gzip(layer)));
@@ -54,9 +54,9 @@ final class TestOci {
         Map<String, Object> other = Map.of(
                 "digest", "sha256:" + "0".repeat(64), "platform", Map.of("os", "linux", "architecture", "arm64"));
         Files.write(
-                folder.resolve("index.json"),
+                directory.resolve("index.json"),
                 JSON.writeValueAsBytes(Map.of("schemaVersion", 2, "manifests", List.of(other, manifest))));
-        Files.writeString(folder.resolve("oci-layout"), "{\"imageLayoutVersion\":\"1.0.0\"}");
+        Files.writeString(directory.resolve("oci-layout"), "{\"imageLayoutVersion\":\"1.0.0\"}");
     }
 
     private static Map<String, Object> blob(Path blobs, byte[] bytes) throws IOException {
@@ -75,10 +75,10 @@ final class TestOci {
         List<String> names = new ArrayList<>();
         List<String> digests = new ArrayList<>();
         for (byte[] layer : layers) {
-            String folder = sha256(layer);
-            tar.directory(folder, 0755);
-            tar.file(folder + "/layer.tar", 0644, 0, 0, layer);
-            names.add(folder + "/layer.tar");
+            String directory = sha256(layer);
+            tar.directory(directory, 0755);
+            tar.file(directory + "/layer.tar", 0644, 0, 0, layer);
+            names.add(directory + "/layer.tar");
             digests.add("sha256:" + sha256(layer));
         }
         byte[] config =

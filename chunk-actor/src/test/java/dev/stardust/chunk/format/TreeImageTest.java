@@ -132,11 +132,11 @@ class TreeImageTest {
 
     @Test
     void theExportedTarUnpacksToTheStoredDirectory() throws Exception {
-        Path folder = Files.createDirectories(dir.resolve("folder/deep"));
-        Files.writeString(folder.resolve("a"), "a");
-        Files.createLink(folder.resolve("b"), folder.resolve("a"));
-        Files.createSymbolicLink(folder.resolve("c"), Path.of("../nowhere"));
-        Files.write(folder.resolve("d"), random(1, 100_000));
+        Path directory = Files.createDirectories(dir.resolve("folder/deep"));
+        Files.writeString(directory.resolve("a"), "a");
+        Files.createLink(directory.resolve("b"), directory.resolve("a"));
+        Files.createSymbolicLink(directory.resolve("c"), Path.of("../nowhere"));
+        Files.write(directory.resolve("d"), random(1, 100_000));
         TreeImage tree = read(store(dir.resolve("folder")));
         Path unpacked = Files.createDirectory(dir.resolve("unpacked"));
         Process tar = new ProcessBuilder("tar", "-xp", "--xattrs", "--xattrs-include=*", "-C", unpacked.toString())

@@ -73,14 +73,14 @@ class ImageImporterTest {
     @Property(tries = 15, seed = "1")
     void rawAndSparseFilesGiveTheSameManifestAndContent(
             @ForAll long seed, @ForAll @IntRange(min = 1, max = 12_000) int sectors) throws Exception {
-        Path folder = Files.createTempDirectory("import");
+        Path directory = Files.createTempDirectory("import");
         try {
             byte[] image = image(seed, sectors);
-            Files.write(folder.resolve("raw"), image);
-            writeSparse(folder.resolve("sparse"), image);
+            Files.write(directory.resolve("raw"), image);
+            writeSparse(directory.resolve("sparse"), image);
             MemoryChunks chunks = new MemoryChunks();
-            ImportResult raw = new ImageImporter(chunks, 3).importImage(folder.resolve("raw"), Progress.NONE);
-            ImportResult sparse = new ImageImporter(chunks, 1).importImage(folder.resolve("sparse"), Progress.NONE);
+            ImportResult raw = new ImageImporter(chunks, 3).importImage(directory.resolve("raw"), Progress.NONE);
+            ImportResult sparse = new ImageImporter(chunks, 1).importImage(directory.resolve("sparse"), Progress.NONE);
             assertArrayEquals(image, content(raw.manifest(), chunks));
             assertEquals(raw.manifest(), sparse.manifest());
             assertEquals(raw.root(), sparse.root());
@@ -91,9 +91,9 @@ class ImageImporterTest {
             assertEquals(raw.manifest(), ManifestStore.read(raw.root(), chunks));
         } finally {
             for (String name : new String[] {"raw", "sparse"}) {
-                Files.deleteIfExists(folder.resolve(name));
+                Files.deleteIfExists(directory.resolve(name));
             }
-            Files.delete(folder);
+            Files.delete(directory);
         }
     }
 

@@ -7,13 +7,13 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chunk.chunk.ChunkId;
-import dev.stardust.chunk.file.DamagedFileException;
-import dev.stardust.chunk.file.SealedJson;
 import dev.stardust.chunk.manifest.ImportResult;
 import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.manifest.RawFile;
 import dev.stardust.chunk.manifest.StreamData;
 import dev.stardust.chunk.store.SweepReport;
+import dev.stardust.chunk.store.file.DamagedFileException;
+import dev.stardust.chunk.store.file.SealedJson;
 import dev.stardust.chunk.testing.Disposal;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
@@ -76,8 +76,8 @@ class LocalStoreTest {
     @Property(tries = 15, seed = "1")
     void anImageRoundTripsExactly(@ForAll long seed, @ForAll @IntRange(min = 1, max = 8_000) int sectors)
             throws IOException {
-        Path folder = Files.createTempDirectory("local");
-        try (LocalStore local = LocalStore.open(folder.resolve("store"))) {
+        Path directory = Files.createTempDirectory("local");
+        try (LocalStore local = LocalStore.open(directory.resolve("store"))) {
             Random random = new Random(seed);
             byte[] image = new byte[sectors * 512];
             for (int at = 0; at < image.length; at += 1 + random.nextInt(300_000)) {
@@ -87,18 +87,18 @@ class LocalStoreTest {
             }
             local.importImage(
                     "stream", new StreamData("test", new ByteArrayInputStream(image), 0), false, Progress.NONE);
-            Path file = Files.write(folder.resolve("file"), image);
+            Path file = Files.write(directory.resolve("file"), image);
             try (RawFile raw = RawFile.open(file)) {
                 assertEquals(
                         0, local.importImage("file", raw, false, Progress.NONE).newChunks());
             }
             for (String name : List.of("stream", "file")) {
-                Path target = folder.resolve(name + ".out");
+                Path target = directory.resolve(name + ".out");
                 local.export(name, target, Progress.NONE);
                 assertArrayEquals(image, Files.readAllBytes(target));
             }
         } finally {
-            Disposal.delete(folder);
+            Disposal.delete(directory);
         }
     }
 
@@ -270,8 +270,8 @@ class LocalStoreTest {
         assertArrayEquals(b, exported("b"));
     }
 
-    private void flip(String folder, int at) throws IOException {
-        Path segment = dir.resolve(folder + "/chunks/00000000.seg");
+    private void flip(String directory, int at) throws IOException {
+        Path segment = dir.resolve(directory + "/chunks/00000000.seg");
         try (var file = new java.io.RandomAccessFile(segment.toFile(), "rw")) {
             file.seek(at);
             int value = file.read();

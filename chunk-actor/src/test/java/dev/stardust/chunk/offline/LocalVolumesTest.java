@@ -87,8 +87,8 @@ class LocalVolumesTest {
         return ranges;
     }
 
-    private List<Path> files(String folder) throws IOException {
-        try (Stream<Path> all = Files.list(dir.resolve("store").resolve(folder))) {
+    private List<Path> files(String directory) throws IOException {
+        try (Stream<Path> all = Files.list(dir.resolve("store").resolve(directory))) {
             return all.toList();
         }
     }
@@ -106,11 +106,11 @@ class LocalVolumesTest {
     /** Compares each volume with a plain array after random operations. */
     @Property(tries = 6, seed = "1")
     void volumesHoldWhatWasWritten(@ForAll long seed) throws IOException {
-        Path folder = Files.createTempDirectory("volumes");
+        Path directory = Files.createTempDirectory("volumes");
         try {
-            new Model(folder, new Random(seed)).run();
+            new Model(directory, new Random(seed)).run();
         } finally {
-            Disposal.delete(folder);
+            Disposal.delete(directory);
         }
     }
 
@@ -118,19 +118,19 @@ class LocalVolumesTest {
     private static final class Model {
         private static final int MAX_SECTORS = 900;
 
-        private final Path folder;
+        private final Path directory;
         private final Random random;
         private final TreeMap<String, byte[]> expected = new TreeMap<>();
         private LocalStore store;
         private int number;
 
-        Model(Path folder, Random random) {
-            this.folder = folder;
+        Model(Path directory, Random random) {
+            this.directory = directory;
             this.random = random;
         }
 
         void run() throws IOException {
-            store = LocalStore.open(folder);
+            store = LocalStore.open(directory);
             try {
                 byte[] image = new byte[512 * (1 + random.nextInt(MAX_SECTORS))];
                 random.nextBytes(image);
@@ -196,7 +196,7 @@ class LocalVolumesTest {
                 }
                 default -> {
                     store.close();
-                    store = LocalStore.open(folder);
+                    store = LocalStore.open(directory);
                     assertArrayEquals(bytes, content(store, name), name);
                 }
             }
@@ -387,8 +387,8 @@ class LocalVolumesTest {
                 Files.delete(file);
             }
         }
-        Path folder = dir.resolve("store/volumes");
-        Files.write(folder.resolve("v.00000001.delta"), new byte[100]);
+        Path directory = dir.resolve("store/volumes");
+        Files.write(directory.resolve("v.00000001.delta"), new byte[100]);
         Files.write(dir.resolve("store/layers/" + "ab".repeat(32) + ".tiny"), new byte[64]);
         reopen();
         assertEquals(2, files("volumes").size(), files("volumes")::toString);

@@ -19,12 +19,12 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(60)
 class ChunkOutboxTest {
     @Test
-    void anIdleStreamIsClosedWithoutFailingRequests(@TempDir Path folder) throws Exception {
+    void anIdleStreamIsClosedWithoutFailingRequests(@TempDir Path directory) throws Exception {
         byte[] raw = new byte[100];
         StoredChunk chunk = new StoredChunk(Blake3.hash(raw), raw.length, false, ByteBuffer.wrap(raw));
-        try (AeronDriver driver = AeronDriver.start(folder.resolve("aeron"));
+        try (AeronDriver driver = AeronDriver.start(directory.resolve("aeron"));
                 StreamTransport transport =
-                        StreamTransport.connect(driver.folder(), "127.0.0.1:" + TestHost.freeUdpPort());
+                        StreamTransport.connect(driver.directory(), "127.0.0.1:" + TestHost.freeUdpPort());
                 ChunkInbox inbox = new ChunkInbox(transport);
                 ChunkOutbox outbox = new ChunkOutbox(
                         transport,

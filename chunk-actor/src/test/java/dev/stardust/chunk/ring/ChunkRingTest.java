@@ -59,7 +59,7 @@ class ChunkRingTest {
             new RingSnapshot(1, 2, new TreeMap<>(Map.of("host-a", 1, "host-b", 1, "host-c", 1)));
 
     @TempDir
-    private Path folder;
+    private Path directory;
 
     private TestHost a;
     private TestHost b;
@@ -68,9 +68,9 @@ class ChunkRingTest {
 
     private void start(long timeoutMs) throws IOException {
         Map<String, HostAddress> addresses = new ConcurrentHashMap<>();
-        a = new TestHost("host-a", folder, addresses, timeoutMs);
-        b = new TestHost("host-b", folder, addresses, timeoutMs);
-        c = new TestHost("host-c", folder, addresses, timeoutMs);
+        a = new TestHost("host-a", directory, addresses, timeoutMs);
+        b = new TestHost("host-b", directory, addresses, timeoutMs);
+        c = new TestHost("host-c", directory, addresses, timeoutMs);
         hosts = List.of(a, b, c);
     }
 
@@ -392,7 +392,7 @@ class ChunkRingTest {
     @Test
     void theSubstituteOfAnOwnerIsInAnotherZoneThanTheOtherCopy() throws IOException {
         Map<String, HostAddress> addresses = new ConcurrentHashMap<>();
-        a = new TestHost("host-a", folder, addresses, PATIENT_MS);
+        a = new TestHost("host-a", directory, addresses, PATIENT_MS);
         hosts = List.of(a);
         Map<String, String> zones = Map.of("host-a", "x", "host-b", "x", "host-c", "y", "host-d", "z");
         HashRing ring = HashRing.of(RING.with("host-d", 1).storing(2, zones));

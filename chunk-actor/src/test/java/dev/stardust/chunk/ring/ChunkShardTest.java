@@ -23,15 +23,15 @@ class ChunkShardTest {
     private static final ChunkId ID = Blake3.hash(RAW);
 
     @TempDir
-    private Path folder;
+    private Path directory;
 
     private ChunkStore store;
     private BehaviorTestKit<ChunkShard.Command> shard;
-    private final TestInbox<ChunkShard.Answer> answers = TestInbox.create();
+    private final TestInbox<ChunkShard.Response> answers = TestInbox.create();
 
     @BeforeEach
     void open() throws IOException {
-        store = ChunkStore.open(folder);
+        store = ChunkStore.open(directory);
         shard = BehaviorTestKit.create(ChunkShard.create(store, 3));
     }
 

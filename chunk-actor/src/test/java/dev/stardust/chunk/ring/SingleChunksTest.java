@@ -29,8 +29,8 @@ class SingleChunksTest {
 
     /** The store belongs to host a. */
     @BeforeEach
-    void fill(@TempDir Path folder) throws IOException {
-        store = ChunkStore.open(folder);
+    void fill(@TempDir Path directory) throws IOException {
+        store = ChunkStore.open(directory);
         for (int i = 0; i < 90; i++) {
             byte[] raw = ("chunk " + i).getBytes(StandardCharsets.UTF_8);
             List<String> owners = RING.owners(ChunkNode.shardOf(Blake3.hash(raw)));

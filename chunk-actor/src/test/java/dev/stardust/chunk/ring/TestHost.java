@@ -49,13 +49,13 @@ final class TestHost implements AutoCloseable {
     private boolean stopped;
 
     /** @param addresses of all hosts, filled by each as it starts */
-    TestHost(String id, Path folder, Map<String, HostAddress> addresses, long timeoutMs) throws IOException {
+    TestHost(String id, Path directory, Map<String, HostAddress> addresses, long timeoutMs) throws IOException {
         this.id = id;
         HostAddress self = new HostAddress("127.0.0.1", 1, freeTcpPort(), 1, freeUdpPort());
         addresses.put(id, self);
-        segments = folder.resolve(id).resolve("segments");
+        segments = directory.resolve(id).resolve("segments");
         store = ChunkStore.open(segments);
-        driver = AeronDriver.start(folder.resolve(id).resolve("run/aeron"));
+        driver = AeronDriver.start(directory.resolve(id).resolve("run/aeron"));
         transport = driver.connect("127.0.0.1:" + self.aeronPort());
         ChunkPeers peers = new ChunkPeers() {
             @Override

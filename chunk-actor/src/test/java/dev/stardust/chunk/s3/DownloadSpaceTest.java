@@ -3,13 +3,13 @@ package dev.stardust.chunk.s3;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.cluster.registry.LeaseKeeper;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.Registry;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.cluster.registry.Txn;
-import dev.stardust.cluster.registry.TxnResult;
-import dev.stardust.cluster.registry.WatchEvent;
+import dev.stardust.cluster.kv.KvState;
+import dev.stardust.cluster.kv.KvStore;
+import dev.stardust.cluster.kv.LeaseKeeper;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.cluster.kv.Txn;
+import dev.stardust.cluster.kv.TxnResult;
+import dev.stardust.cluster.kv.WatchEvent;
 import java.io.File;
 import java.io.IOException;
 import java.util.List;
@@ -21,7 +21,7 @@ import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 
 class DownloadSpaceTest {
-    private final Registry registry = new LocalRegistry();
+    private final KvStore registry = new LocalRegistry();
 
     private DownloadSpace host(String name, long freePercent) {
         return new DownloadSpace(registry, name, () -> new File(name) {
@@ -59,8 +59,8 @@ class DownloadSpaceTest {
         downloader.require();
     }
 
-    private static final class LocalRegistry implements Registry {
-        private RegistryState state = RegistryState.EMPTY;
+    private static final class LocalRegistry implements KvStore {
+        private KvState state = KvState.EMPTY;
 
         @Override
         public CompletionStage<TxnResult> commit(Txn txn) {
@@ -70,12 +70,12 @@ class DownloadSpaceTest {
         }
 
         @Override
-        public CompletionStage<RegistryState> current() {
+        public CompletionStage<KvState> current() {
             return CompletableFuture.completedStage(state);
         }
 
         @Override
-        public RegistryState now() {
+        public KvState now() {
             return state;
         }
 

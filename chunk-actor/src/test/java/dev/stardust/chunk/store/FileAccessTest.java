@@ -24,10 +24,10 @@ class FileAccessTest {
     private static final int BYTES = 700_000;
 
     @TempDir
-    Path folder;
+    Path directory;
 
     private FileAccess open(boolean linux, int flags) throws IOException {
-        return linux ? new LinuxFile(folder.resolve("file"), flags) : new JavaFile(folder.resolve("file"), flags);
+        return linux ? new LinuxFile(directory.resolve("file"), flags) : new JavaFile(directory.resolve("file"), flags);
     }
 
     @ParameterizedTest
@@ -61,7 +61,7 @@ class FileAccessTest {
             }
             file.sync();
             assertEquals(0, file.readSome(BYTES, buffer.address(), 1));
-            assertArrayEquals(model, Files.readAllBytes(folder.resolve("file")));
+            assertArrayEquals(model, Files.readAllBytes(directory.resolve("file")));
         }
     }
 

@@ -7,7 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chunk.chunk.ChunkId;
-import dev.stardust.chunk.file.DamagedFileException;
+import dev.stardust.chunk.store.file.DamagedFileException;
 import dev.stardust.chunk.testing.Disposal;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -41,8 +41,8 @@ class ScrubTest {
         return bytes;
     }
 
-    private static ChunkStore open(Path folder) throws IOException {
-        return ChunkStore.open(folder, SEGMENT_BYTES, FileOpener.REAL);
+    private static ChunkStore open(Path directory) throws IOException {
+        return ChunkStore.open(directory, SEGMENT_BYTES, FileOpener.REAL);
     }
 
     private static List<ChunkId> fill(ChunkStore store, int count) throws IOException {
@@ -81,12 +81,12 @@ class ScrubTest {
 
     @Property(tries = 60, seed = "1")
     void everyFlippedBitOfARecordIsFound(@ForAll long seed) throws IOException {
-        Path folder = Files.createTempDirectory("scrub");
-        try (ChunkStore store = open(folder)) {
+        Path directory = Files.createTempDirectory("scrub");
+        try (ChunkStore store = open(directory)) {
             fill(store, 60);
             Random random = new Random(seed);
-            List<Integer> segments = SegmentReader.list(folder);
-            Path file = SegmentFile.path(folder, segments.get(random.nextInt(segments.size())));
+            List<Integer> segments = SegmentReader.list(directory);
+            Path file = SegmentFile.path(directory, segments.get(random.nextInt(segments.size())));
             long at = SegmentFormat.HEADER_BYTES
                     + (long) (random.nextDouble() * (Files.size(file) - SegmentFormat.HEADER_BYTES));
             flipBit(file, at, random.nextInt(8));
@@ -95,7 +95,7 @@ class ScrubTest {
             assertTrue(damages.get(0).offset() <= at);
             assertEquals(List.of(), scrub(store).damages(), "what is in quarantine is not looked at again");
         } finally {
-            Disposal.delete(folder);
+            Disposal.delete(directory);
         }
     }
 

@@ -86,18 +86,18 @@ class SegmentIndexTest {
     @Property(tries = 100, seed = "1")
     void rejectsAnIndexWithAFlippedBit(@ForAll long seed, @ForAll @Size(max = 20) List<Long> fingerprints)
             throws IOException {
-        Path folder = Files.createTempDirectory("index");
+        Path directory = Files.createTempDirectory("index");
         SegmentIndex index = new SegmentIndex();
         for (int i = 0; i < fingerprints.size(); i++) {
             index.add(header(fingerprints.get(i)), 64 + 72 * i);
         }
-        byte[] bytes = written(folder, index);
+        byte[] bytes = written(directory, index);
         assertNotNull(parse(bytes, 7, STORE, index.end()));
         int bit = new Random(seed).nextInt(bytes.length * 8);
         bytes[bit / 8] ^= (byte) (1 << bit % 8);
         assertNull(parse(bytes, 7, STORE, index.end()));
-        Files.delete(SegmentIndex.path(folder, 7));
-        Files.delete(folder);
+        Files.delete(SegmentIndex.path(directory, 7));
+        Files.delete(directory);
     }
 
     private static byte[] data(int seed) {

@@ -19,13 +19,13 @@ final class DedupDisk implements AutoCloseable {
     final ChunkStore store;
     final byte[] image = Disks.random(0, BYTES);
     MachineDisk disk;
-    private final Path folder;
+    private final Path directory;
 
-    DedupDisk(Path folder) throws IOException {
-        this.folder = folder;
-        store = ChunkStore.open(folder.resolve("segments"));
+    DedupDisk(Path directory) throws IOException {
+        this.directory = directory;
+        store = ChunkStore.open(directory.resolve("segments"));
         if (Files.notExists(files().extents())) {
-            Path raw = Files.write(folder.resolve("raw"), image);
+            Path raw = Files.write(directory.resolve("raw"), image);
             write(
                     files().extents(),
                     new ImageImporter(store)
@@ -36,11 +36,11 @@ final class DedupDisk implements AutoCloseable {
     }
 
     DiskLayers files() throws IOException {
-        return DiskLayers.of(folder.resolve("disk-0.extents"), folder.resolve("disk-0.delta"));
+        return DiskLayers.of(directory.resolve("disk-0.extents"), directory.resolve("disk-0.delta"));
     }
 
     MachineDisk open(DiskLayers layers, MachineDisk.Use use) throws IOException {
-        return MachineDisk.open(layers, MachineDisk.Ground.of(store), use);
+        return MachineDisk.open(layers, MachineDisk.BaseLayer.of(store), use);
     }
 
     void reopen() throws IOException {

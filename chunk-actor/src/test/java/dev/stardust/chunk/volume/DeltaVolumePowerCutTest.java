@@ -23,9 +23,9 @@ class DeltaVolumePowerCutTest {
     @Property(tries = 120, seed = "1")
     void aPowerCutDuringAGrowthLeavesEitherSizeWithAllData(@ForAll long seed, @ForAll @IntRange(max = 11) int calls)
             throws IOException {
-        Path folder = Files.createTempDirectory("powercut");
-        Path file = folder.resolve("before");
-        Path after = folder.resolve("after");
+        Path directory = Files.createTempDirectory("powercut");
+        Path file = directory.resolve("before");
+        Path after = directory.resolve("after");
         byte[] data = Disks.random(seed, 4096);
         try (DeltaVolume volume = DeltaVolume.open(file, Disks.ofBytes(new byte[8192]), Disks.BASE_ID)) {
             Disks.write(volume, 4096, data);
@@ -57,16 +57,16 @@ class DeltaVolumePowerCutTest {
         } finally {
             Files.delete(file);
             Files.delete(after);
-            Files.delete(folder);
+            Files.delete(directory);
         }
     }
 
     @Property(tries = 150, seed = "1")
     void afterAPowerCutEverySectorHoldsWhatWasFlushedOrWrittenSince(
             @ForAll long seed, @ForAll @IntRange(max = 120) int calls) throws IOException {
-        Path folder = Files.createTempDirectory("powercut");
-        Path file = folder.resolve("before");
-        Path after = folder.resolve("after");
+        Path directory = Files.createTempDirectory("powercut");
+        Path file = directory.resolve("before");
+        Path after = directory.resolve("after");
         byte[] base = Disks.random(seed, SECTORS * SECTOR);
         DeltaVolume.open(file, Disks.ofBytes(base), Disks.BASE_ID).close();
         PowerCutFile[] disk = new PowerCutFile[1];
@@ -112,7 +112,7 @@ class DeltaVolumePowerCutTest {
         } finally {
             Files.delete(file);
             Files.delete(after);
-            Files.delete(folder);
+            Files.delete(directory);
         }
     }
 }

@@ -44,8 +44,8 @@ class DeltaVolumeTest {
     @Property(tries = 30, seed = "1")
     void behavesLikeAByteArrayUnderRandomOperations(
             @ForAll long seed, @ForAll @IntRange(min = 1, max = 700) int sectors) throws IOException {
-        Path folder = Files.createTempDirectory("delta");
-        Path file = folder.resolve("disk-0.delta");
+        Path directory = Files.createTempDirectory("delta");
+        Path file = directory.resolve("disk-0.delta");
         byte[] base = Disks.random(seed, sectors * 512);
         byte[] model = base.clone();
         Random random = new Random(seed);
@@ -78,7 +78,7 @@ class DeltaVolumeTest {
         } finally {
             volume.close();
             Files.delete(file);
-            Files.delete(folder);
+            Files.delete(directory);
         }
     }
 

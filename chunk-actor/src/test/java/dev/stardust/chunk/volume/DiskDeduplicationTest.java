@@ -34,7 +34,7 @@ class DiskDeduplicationTest {
     private static final int BLOCK = DeltaVolume.BLOCK_BYTES;
 
     @TempDir
-    Path folder;
+    Path directory;
 
     private final Random random = new Random(1);
     private DedupDisk work;
@@ -42,7 +42,7 @@ class DiskDeduplicationTest {
 
     @BeforeEach
     void open() throws IOException {
-        work = new DedupDisk(folder);
+        work = new DedupDisk(directory);
         expected = work.image.clone();
     }
 
@@ -198,10 +198,10 @@ class DiskDeduplicationTest {
     void refusesADiskWhoseOverlayIsMissing() throws IOException {
         write(0, Disks.random(7, MIB));
         assertTrue(work.deduplicate());
-        assertTrue(Files.exists(folder.resolve("disk-0.delta.0.1.active")));
-        Files.delete(folder.resolve("disk-0.delta.0.1.extents"));
+        assertTrue(Files.exists(directory.resolve("disk-0.delta.0.1.active")));
+        Files.delete(directory.resolve("disk-0.delta.0.1.extents"));
         assertThrows(NoSuchFileException.class, work::reopen);
-        DiskLayers.clear(folder);
+        DiskLayers.clear(directory);
         work.reopen();
         assertArrayEquals(work.image, Disks.readAll(work.disk));
     }
@@ -209,7 +209,7 @@ class DiskDeduplicationTest {
     @Test
     void aLargeDeltaStoresOnlyTheMapPagesThatItUses() throws IOException {
         Volume zeros = ManifestVolume.of(Manifest.builder(10L << 30).build(), work.store);
-        Path file = folder.resolve("large");
+        Path file = directory.resolve("large");
         byte[] data = Disks.random(7, BLOCK);
         try (DeltaVolume delta = DeltaVolume.open(file, zeros, Disks.BASE_ID)) {
             Disks.write(delta, 9L << 30, data);
@@ -257,7 +257,7 @@ class DiskDeduplicationTest {
                     "-cp",
                     System.getProperty("java.class.path"),
                     Victim.class.getName(),
-                    folder.toString(),
+                    directory.toString(),
                     "" + next));
             Process victim = new ProcessBuilder(command)
                     .redirectError(ProcessBuilder.Redirect.INHERIT)
@@ -276,7 +276,7 @@ class DiskDeduplicationTest {
                 }
             }
             assertEquals(137, victim.waitFor());
-            work = new DedupDisk(folder);
+            work = new DedupDisk(directory);
             write(Victim.offset(next), Disks.random(next, MIB)); // This write may have been torn.
             check();
             assertTrue(work.deduplicate());

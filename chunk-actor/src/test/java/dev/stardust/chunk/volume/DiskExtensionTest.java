@@ -37,7 +37,7 @@ class DiskExtensionTest {
     private static final long MIB = 1 << 20;
 
     @TempDir
-    Path folder;
+    Path directory;
 
     private final Random random = new Random(1);
 
@@ -49,14 +49,14 @@ class DiskExtensionTest {
 
     @BeforeEach
     void open() throws IOException {
-        work = new DedupDisk(folder);
+        work = new DedupDisk(directory);
         extension = new DiskExtension(work.store, new SharedMaps(work.store));
     }
 
     @AfterEach
     void close() throws IOException {
         work.close();
-        Keyring.remove(folder);
+        Keyring.remove(directory);
     }
 
     private void write(long offset, int blocks) throws IOException {
@@ -100,7 +100,7 @@ class DiskExtensionTest {
     void keepsTheContentAmongAllOtherOperations(boolean encrypts) throws IOException {
         for (int step = 0; step < 60; step++) {
             if (encrypts && step == 20) {
-                Keyring.add(folder, new DataKey(new byte[DataKey.BYTES]));
+                Keyring.add(directory, new DataKey(new byte[DataKey.BYTES]));
             }
             long sizeBytes = work.disk.sizeBytes();
             switch (random.nextInt(10)) {
@@ -113,7 +113,7 @@ class DiskExtensionTest {
                     assertTrue(work.deduplicate());
                 }
                 case 5 -> {
-                    while (Keyring.of(folder).isPresent() && work.disk.encryptSome() && step % 2 == 0) {}
+                    while (Keyring.of(directory).isPresent() && work.disk.encryptSome() && step % 2 == 0) {}
                 }
                 default -> {
                     // A small step leaves the new end of the data among the former map pages.
@@ -184,7 +184,7 @@ class DiskExtensionTest {
 
     @Test
     void headerOfAGrownFileIsStableAndSurvivesATornWrite() throws IOException {
-        Path file = folder.resolve("grown");
+        Path file = directory.resolve("grown");
         ChunkId base = new ChunkId(1, 2, 3, 4);
         DeltaFormat.Header grown = new DeltaFormat.Header(MIB, ChunkId.ZERO, null).grown(200 * MIB, base);
         try (NativeFile raw = NativeFile.create(file)) {

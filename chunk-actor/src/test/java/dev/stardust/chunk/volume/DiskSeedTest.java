@@ -20,7 +20,7 @@ class DiskSeedTest {
     private static final int BLOCK = DeltaVolume.BLOCK_BYTES;
 
     @TempDir
-    Path folder;
+    Path dir;
 
     private final Random random = new Random(5);
     private DedupDisk source;
@@ -28,7 +28,7 @@ class DiskSeedTest {
 
     @BeforeEach
     void open() throws IOException {
-        source = new DedupDisk(Files.createDirectory(folder.resolve("source")));
+        source = new DedupDisk(Files.createDirectory(dir.resolve("source")));
         seed = new DiskSeed(new SharedMaps(source.store), source.store);
     }
 
@@ -49,7 +49,7 @@ class DiskSeedTest {
     }
 
     private DiskLayers newCopy(String name, DiskChunks chunks) throws IOException {
-        Path directory = Files.createDirectory(folder.resolve(name));
+        Path directory = Files.createDirectory(dir.resolve(name));
         Path extents = Files.copy(source.files().extents(), directory.resolve("disk-0.extents"));
         return seed.addChunks(DiskLayers.of(extents, directory.resolve("disk-0.delta")), chunks);
     }
@@ -134,7 +134,7 @@ class DiskSeedTest {
     @Test
     void aDamagedKeptFileLeavesTheDiskUsable() throws IOException {
         DiskLayers files = newCopy("copy", source.disk.transfer().chunks());
-        Path damaged = Files.write(folder.resolve("damaged"), Disks.random(4, 3 * BLOCK));
+        Path damaged = Files.write(dir.resolve("damaged"), Disks.random(4, 3 * BLOCK));
         assertThrows(IOException.class, () -> seed.adopt(files, damaged));
         try (MachineDisk copy = source.open(files, MachineDisk.Use.WRITE)) {
             assertArrayEquals(source.image, Disks.readAll(copy));

@@ -34,7 +34,7 @@ class LargeDiskTest {
     private static final int KINDS = 7;
 
     @TempDir
-    private Path folder;
+    private Path directory;
 
     private ChunkStore store;
     private SegmentReader segments;
@@ -45,8 +45,8 @@ class LargeDiskTest {
 
     @BeforeEach
     void createDisk() throws IOException {
-        store = ChunkStore.open(folder.resolve("segments"));
-        segments = new SegmentReader(store.folder(), store.uuid());
+        store = ChunkStore.open(directory.resolve("segments"));
+        segments = new SegmentReader(store.directory(), store.uuid());
         maps = new SharedMaps(store);
         List<ChunkId> ids = new ArrayList<>();
         for (int kind = 0; kind < KINDS; kind++) {
@@ -58,7 +58,7 @@ class LargeDiskTest {
         }
         image = all.build();
         root = ManifestStore.write(image, store);
-        maps.link(folder.resolve("extents"), image, root);
+        maps.link(directory.resolve("extents"), image, root);
         disk = open(files(), MachineDisk.Use.WRITE);
     }
 
@@ -74,15 +74,16 @@ class LargeDiskTest {
     }
 
     private DiskLayers files() throws IOException {
-        return DiskLayers.of(folder.resolve("extents"), folder.resolve("delta"));
+        return DiskLayers.of(directory.resolve("extents"), directory.resolve("delta"));
     }
 
     private MachineDisk open(DiskLayers layers, MachineDisk.Use use) throws IOException {
-        return MachineDisk.open(layers, MachineDisk.Ground.withOverlays(map -> ManifestVolume.of(map, segments)), use);
+        return MachineDisk.open(
+                layers, MachineDisk.BaseLayer.withOverlays(map -> ManifestVolume.of(map, segments)), use);
     }
 
     private Set<Path> parts() throws IOException {
-        try (Stream<Path> files = Files.list(store.folder().resolve("maps/parts"))) {
+        try (Stream<Path> files = Files.list(store.directory().resolve("maps/parts"))) {
             return files.collect(Collectors.toSet());
         }
     }
@@ -123,7 +124,7 @@ class LargeDiskTest {
         assertArrayEquals(Arrays.copyOf(content(0), 4096), Disks.read(disk, 0, 4096));
         assertImageAt(2, 1636, 1637, 18_006, 18_007, EXTENTS - 1);
 
-        Path held = Files.createDirectory(folder.resolve("snapshot")).resolve("extents");
+        Path held = Files.createDirectory(directory.resolve("snapshot")).resolve("extents");
         SharedMaps.hold(held, files().extents());
         maps.retain(Set.of(next));
         maps.retain(Set.of(next));
@@ -169,7 +170,7 @@ class LargeDiskTest {
     @Test
     void aLostPartFailsItsReadsUntilTheNextStartReplacesIt() throws IOException {
         ExtentMap map = ExtentMap.open(files().extents());
-        Files.delete(store.folder()
+        Files.delete(store.directory()
                 .resolve("maps/parts")
                 .resolve(map.parts().get(0).id().hex()));
 

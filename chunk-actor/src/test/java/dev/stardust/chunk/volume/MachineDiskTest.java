@@ -39,7 +39,7 @@ class MachineDiskTest {
 
     /** A disk, its store and its expected content. */
     private static final class Work implements AutoCloseable {
-        final Path folder;
+        final Path directory;
         final ChunkStore store;
         final byte[] began;
         final byte[] bytes;
@@ -47,19 +47,19 @@ class MachineDiskTest {
         MachineDisk disk;
 
         Work(long seed) throws IOException {
-            folder = Files.createTempDirectory("machine-disk");
-            store = ChunkStore.open(folder.resolve("segments"));
+            directory = Files.createTempDirectory("machine-disk");
+            store = ChunkStore.open(directory.resolve("segments"));
             random = new Random(seed);
             bytes = Disks.random(seed, SECTORS * SECTOR);
             began = bytes.clone();
-            Path raw = Files.write(folder.resolve("raw"), bytes);
+            Path raw = Files.write(directory.resolve("raw"), bytes);
             ImportResult image = new ImageImporter(store).importImage(raw, (done, total) -> {});
             ExtentMap.write(files().extents(), image.manifest(), image.root(), store);
             disk = open(files(), Use.WRITE);
         }
 
         DiskLayers files() throws IOException {
-            return DiskLayers.of(folder.resolve("disk-0.extents"), folder.resolve("disk-0.delta"));
+            return DiskLayers.of(directory.resolve("disk-0.extents"), directory.resolve("disk-0.delta"));
         }
 
         MachineDisk open(DiskLayers files, Use use) throws IOException {
@@ -135,7 +135,7 @@ class MachineDiskTest {
         public void close() throws IOException {
             disk.close();
             store.close();
-            try (var all = Files.walk(folder)) {
+            try (var all = Files.walk(directory)) {
                 for (Path file : all.sorted((a, b) -> b.compareTo(a)).toList()) {
                     Files.delete(file);
                 }
@@ -174,7 +174,7 @@ class MachineDiskTest {
             byte[] other = work.began.clone();
             Arrays.fill(other, 70_000, 90_000, (byte) 7);
             Manifest image = new ImageImporter(work.store)
-                    .importImage(Files.write(work.folder.resolve("other"), other), (done, total) -> {})
+                    .importImage(Files.write(work.directory.resolve("other"), other), (done, total) -> {})
                     .manifest();
             ChunkId larger = ManifestStore.write(image.sized(2L * other.length), work.store);
             DiskLayers files = work.files();
@@ -241,12 +241,12 @@ class MachineDiskTest {
             work.check();
 
             work.disk.close();
-            Path first = Files.move(files.delta(0), work.folder.resolve("first"));
+            Path first = Files.move(files.delta(0), work.directory.resolve("first"));
             for (Use use : Use.values()) {
                 assertThrows(CorruptChunkException.class, () -> work.open(work.files(), use));
             }
             Files.move(first, files.delta(0));
-            DiskLayers.clear(work.folder);
+            DiskLayers.clear(work.directory);
             assertEquals(new DiskLayers(files.extents(), files.delta(), 0, 0), work.files());
             work.disk = work.open(work.files(), Use.WRITE);
             assertArrayEquals(work.began, Disks.readAll(work.disk));
@@ -306,7 +306,7 @@ class MachineDiskTest {
             int layer = work.seal();
             byte[] map = Files.readAllBytes(work.files().extents(layer));
             work.disk.close();
-            DiskLayers.clear(work.folder);
+            DiskLayers.clear(work.directory);
             Files.write(work.files().extents(layer), map);
             System.arraycopy(work.began, 0, work.bytes, 0, work.bytes.length);
             work.disk = work.open(work.files(), Use.WRITE);
@@ -333,11 +333,11 @@ class MachineDiskTest {
                 assertThrows(IOException.class, () -> Disks.write(one, 0, new byte[SECTOR]));
             }
             Path lost = work.files().delta(1);
-            Files.move(lost, work.folder.resolve("away"));
+            Files.move(lost, work.directory.resolve("away"));
             CorruptChunkException missing =
                     assertThrows(CorruptChunkException.class, () -> work.open(work.files(), Use.WRITE));
             assertTrue(missing.getMessage().contains("disk-0.delta.1"), missing.getMessage());
-            Files.move(work.folder.resolve("away"), lost);
+            Files.move(work.directory.resolve("away"), lost);
             work.disk = work.open(work.files(), Use.WRITE);
         }
     }
@@ -352,7 +352,7 @@ class MachineDiskTest {
             byte[] other = work.began.clone();
             Arrays.fill(other, 70_000, 90_000, (byte) 7);
             Manifest larger = new ImageImporter(work.store)
-                    .importImage(Files.write(work.folder.resolve("other"), other), (done, total) -> {})
+                    .importImage(Files.write(work.directory.resolve("other"), other), (done, total) -> {})
                     .manifest()
                     .sized(2L * other.length);
             ExtentMap.write(

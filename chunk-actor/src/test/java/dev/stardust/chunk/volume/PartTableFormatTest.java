@@ -38,12 +38,12 @@ class PartTableFormatTest {
     }
 
     @Test
-    void aTableWhoseNumbersDisagreeIsRefused(@TempDir Path folder) throws IOException {
+    void aTableWhoseNumbersDisagreeIsRefused(@TempDir Path directory) throws IOException {
         // The highest bytes of the number of extents, of the size, and of the first part's end and number of extents.
         for (int at : List.of(15, 23, 103, 107)) {
             ByteBuffer table = ByteBuffer.wrap(Files.readAllBytes(GOLDEN)).order(ByteOrder.LITTLE_ENDIAN);
             table.put(at, (byte) 0x7f).putInt(ExtentFile.CRC_AT, ExtentFile.crc(table));
-            Path file = Files.write(folder.resolve("map-" + at), table.array());
+            Path file = Files.write(directory.resolve("map-" + at), table.array());
             assertThrows(CorruptChunkException.class, () -> ExtentMap.open(file));
         }
     }

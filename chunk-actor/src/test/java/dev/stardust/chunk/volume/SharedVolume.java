@@ -1,7 +1,7 @@
 package dev.stardust.chunk.volume;
 
 import dev.stardust.chunk.chunk.NativeBuffer;
-import dev.stardust.chunk.memory.SharedView;
+import dev.stardust.chunk.tier.memory.SharedView;
 import java.io.IOException;
 import java.util.function.IntConsumer;
 

@@ -11,11 +11,11 @@ import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.ImageImporter;
 import dev.stardust.chunk.manifest.ImportResult;
 import dev.stardust.chunk.manifest.Progress;
-import dev.stardust.chunk.memory.SharedDisks;
-import dev.stardust.chunk.memory.SharedView;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.store.SegmentReader;
 import dev.stardust.chunk.testing.Child;
+import dev.stardust.chunk.tier.memory.SharedDisks;
+import dev.stardust.chunk.tier.memory.SharedView;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -40,7 +40,7 @@ class SharedVolumeTest {
     Path dir;
 
     /** On an in-memory file system, as on a node. */
-    private Path folder;
+    private Path directory;
 
     private ChunkStore store;
     private SegmentReader reader;
@@ -51,7 +51,7 @@ class SharedVolumeTest {
 
     @BeforeEach
     void importAnImage() throws IOException {
-        folder = Files.createTempDirectory(Path.of("/dev/shm"), "stardust-test-");
+        directory = Files.createTempDirectory(Path.of("/dev/shm"), "stardust-test-");
         store = ChunkStore.open(dir.resolve("segments"));
         reader = new SegmentReader(dir.resolve("segments"), store.uuid());
         image = new byte[SIZE];
@@ -60,7 +60,7 @@ class SharedVolumeTest {
         imported = new ImageImporter(store).importImage(dir.resolve("image"), Progress.NONE);
         extents = dir.resolve("disk-0.extents");
         ExtentMap.write(extents, imported.manifest(), imported.root(), store);
-        disks = new SharedDisks(folder, store, LIMIT);
+        disks = new SharedDisks(directory, store, LIMIT);
     }
 
     @AfterEach
@@ -69,18 +69,18 @@ class SharedVolumeTest {
         reader.close();
         store.close();
         assertEquals(List.of(), names());
-        Files.delete(folder);
+        Files.delete(directory);
     }
 
     private List<String> names() throws IOException {
-        try (Stream<Path> files = Files.list(folder)) {
+        try (Stream<Path> files = Files.list(directory)) {
             return files.map(file -> file.getFileName().toString()).toList();
         }
     }
 
     private Optional<SharedView> view() throws IOException {
         return SharedView.open(
-                folder,
+                directory,
                 imported.root(),
                 imported.manifest().sizeBytes(),
                 imported.manifest().count());
@@ -160,7 +160,7 @@ class SharedVolumeTest {
     @Test
     void respectsTheMemoryLimit() throws Exception {
         disks.close();
-        disks = new SharedDisks(folder, store, 3 << 20);
+        disks = new SharedDisks(directory, store, 3 << 20);
         disks.use("a", imported.root(), imported.manifest());
         disks.use("b", imported.root(), imported.manifest());
         disks.want(imported.root(), all());
@@ -173,11 +173,11 @@ class SharedVolumeTest {
     @Test
     void aFileThatIsNotTheDiskIsRefused() throws Exception {
         disks.use("a", imported.root(), imported.manifest());
-        Path file = folder.resolve(names().get(0));
+        Path file = directory.resolve(names().get(0));
         assertThrows(
                 IOException.class,
                 () -> SharedView.open(
-                        folder,
+                        directory,
                         imported.root(),
                         imported.manifest().sizeBytes() - 4096,
                         imported.manifest().count()));
@@ -280,8 +280,9 @@ class SharedVolumeTest {
         store.close();
         dropSegmentsFromTheCache();
         String segments = dir.resolve("segments").toString();
-        try (Child.Talking first = Child.talking(Reader.class, segments, extents.toString(), folder.toString());
-                Child.Talking second = Child.talking(Reader.class, segments, extents.toString(), folder.toString())) {
+        try (Child.Talking first = Child.talking(Reader.class, segments, extents.toString(), directory.toString());
+                Child.Talking second =
+                        Child.talking(Reader.class, segments, extents.toString(), directory.toString())) {
             for (Child.Talking child : List.of(first, second)) {
                 Map<String, Long> told = told(child, "ready");
                 assertEquals(0, told.get("segments"));

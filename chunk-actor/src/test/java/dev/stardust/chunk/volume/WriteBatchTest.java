@@ -56,9 +56,9 @@ class WriteBatchTest {
         return id;
     }
 
-    private byte[] replayed(ChunkId head, Path folder) throws IOException {
+    private byte[] replayed(ChunkId head, Path directory) throws IOException {
         try (Volume disk = DeltaVolume.open(
-                Files.createTempDirectory(folder, "disk").resolve("delta"),
+                Files.createTempDirectory(directory, "disk").resolve("delta"),
                 Disks.ofBytes(new byte[DISK_BYTES]),
                 Disks.BASE_ID)) {
             for (Map.Entry<ChunkId, WriteBatch> batch : WriteBatch.chain(ChunkId.ZERO, head, chunks)) {
@@ -69,17 +69,17 @@ class WriteBatchTest {
     }
 
     @Test
-    void readsVersionOne(@TempDir Path folder) throws IOException {
+    void readsVersionOne(@TempDir Path directory) throws IOException {
         ChunkId id = store(GOLDEN_WRITES, ChunkId.ZERO);
         assertEquals(
                 "5344575249544553" + "01000000" + "01000000" + "00".repeat(32)
                         + Blake3.hash(GOLDEN_WRITES).hex(),
                 HexFormat.of().formatHex(chunks.fetch(id)));
-        assertArrayEquals(new byte[] {0, 'a', 0, 'c', 0}, Arrays.copyOfRange(replayed(id, folder), 512, 517));
+        assertArrayEquals(new byte[] {0, 'a', 0, 'c', 0}, Arrays.copyOfRange(replayed(id, directory), 512, 517));
     }
 
     @Test
-    void replayingBatchesReproducesTheDisk(@TempDir Path folder) throws IOException {
+    void replayingBatchesReproducesTheDisk(@TempDir Path directory) throws IOException {
         Random random = new Random(1);
         byte[] expected = new byte[DISK_BYTES];
         ChunkId head = ChunkId.ZERO;
@@ -100,19 +100,19 @@ class WriteBatchTest {
             }
             head = store(writes.toByteArray(), head);
         }
-        assertArrayEquals(expected, replayed(head, folder));
+        assertArrayEquals(expected, replayed(head, directory));
     }
 
     @Test
-    void damagedWritesAndHeadsAreRefused(@TempDir Path folder) throws IOException {
+    void damagedWritesAndHeadsAreRefused(@TempDir Path directory) throws IOException {
         for (int at : List.of(3, 7, 9, 15, 16, 30, 38, 42)) {
             byte[] damaged = GOLDEN_WRITES.clone();
             damaged[at] ^= (byte) 0x80;
             ChunkId id = store(damaged, ChunkId.ZERO);
-            assertThrows(CorruptChunkException.class, () -> replayed(id, folder), "at " + at);
+            assertThrows(CorruptChunkException.class, () -> replayed(id, directory), "at " + at);
         }
         ChunkId cut = store(Arrays.copyOf(GOLDEN_WRITES, GOLDEN_WRITES.length - 1), ChunkId.ZERO);
-        assertThrows(CorruptChunkException.class, () -> replayed(cut, folder));
+        assertThrows(CorruptChunkException.class, () -> replayed(cut, directory));
         for (int at = 0; at < 16; at++) {
             byte[] head = chunks.fetch(cut).clone();
             head[at] ^= 2;

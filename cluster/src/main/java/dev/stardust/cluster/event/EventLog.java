@@ -29,7 +29,7 @@ public final class EventLog implements AutoCloseable {
 
     private final Path file;
     private final LongSupplier clockMs;
-    private final Deque<Happening> kept = new ArrayDeque<>();
+    private final Deque<ClusterEvent> kept = new ArrayDeque<>();
     private final Lane writer = Background.shared().lane("events");
 
     /**
@@ -64,7 +64,7 @@ public final class EventLog implements AutoCloseable {
 
     private void load(String line) {
         try {
-            Happening event = JsonMappers.LENIENT.readValue(line, Happening.class);
+            ClusterEvent event = JsonMappers.LENIENT.readValue(line, ClusterEvent.class);
             if (event != null && event.name() != null && event.number() > last()) {
                 keep(event);
             }
@@ -99,7 +99,7 @@ public final class EventLog implements AutoCloseable {
     }
 
     private synchronized void append(String kind, String name, String text, String by, String vmId, Boolean aboutVm) {
-        Happening event = new Happening(
+        ClusterEvent event = new ClusterEvent(
                 last() + 1,
                 clockMs.getAsLong(),
                 kind,
@@ -119,7 +119,7 @@ public final class EventLog implements AutoCloseable {
         return (text.length() > longest ? text.substring(0, longest) + "..." : text).replaceAll("\\p{Cntrl}", " ");
     }
 
-    private void keep(Happening event) {
+    private void keep(ClusterEvent event) {
         kept.add(event);
         if (kept.size() > KEPT) {
             kept.remove();
@@ -137,16 +137,16 @@ public final class EventLog implements AutoCloseable {
     }
 
     /** Returns the events after that number, oldest first. */
-    public synchronized List<Happening> after(long number) {
+    public synchronized List<ClusterEvent> after(long number) {
         return kept.stream().filter(event -> event.number() > number).toList();
     }
 
-    private void write(Happening event) {
+    private void write(ClusterEvent event) {
         try {
             if (lines >= 2 * KEPT) {
-                List<Happening> all = after(0);
+                List<ClusterEvent> all = after(0);
                 StringBuilder text = new StringBuilder();
-                for (Happening each : all) {
+                for (ClusterEvent each : all) {
                     text.append(JsonMappers.LENIENT.writeValueAsString(each)).append('\n');
                 }
                 AtomicWrite.to(file).durable().write(text.toString());

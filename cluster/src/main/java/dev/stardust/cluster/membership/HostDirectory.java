@@ -4,9 +4,9 @@ import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.MissingNode;
 import dev.stardust.cluster.json.JsonMappers;
+import dev.stardust.cluster.kv.Entry;
+import dev.stardust.cluster.kv.KvStore;
 import dev.stardust.cluster.protocol.ClusterMessage;
-import dev.stardust.cluster.registry.Entry;
-import dev.stardust.cluster.registry.Registry;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -38,18 +38,18 @@ public final class HostDirectory implements HostVerdicts {
 
     private record Parsed(String value, Optional<HostAddress> address) {}
 
-    private final Registry registry;
+    private final KvStore kvStore;
 
     /** By key. Every message to a host needs its address, and a search by address reads all entries. */
     private final Map<String, Parsed> parsed = new ConcurrentHashMap<>();
 
-    public HostDirectory(Registry registry) {
-        this.registry = registry;
+    public HostDirectory(KvStore kvStore) {
+        this.kvStore = kvStore;
     }
 
     /** Returns a host's address. Empty if the host is unknown, or if it is dead and a live host now has its address. */
     public Optional<HostAddress> address(String hostId) {
-        return registry.now()
+        return kvStore.now()
                 .get(HOSTS + hostId)
                 .flatMap(this::addressIn)
                 .filter(address -> alive(hostId)
@@ -60,7 +60,7 @@ public final class HostDirectory implements HostVerdicts {
 
     /** Returns a host's name for messages, or its id if the host is unknown. */
     String name(String hostId) {
-        return registry.now()
+        return kvStore.now()
                 .get(HOSTS + hostId)
                 .map(host -> read(host).path("name").asText(hostId))
                 .orElse(hostId);
@@ -72,7 +72,7 @@ public final class HostDirectory implements HostVerdicts {
     }
 
     private Optional<String> idAt(String prefix, Address artery) {
-        return registry.now().under(prefix).stream()
+        return kvStore.now().under(prefix).stream()
                 .filter(entry ->
                         addressIn(entry).filter(a -> a.artery().equals(artery)).isPresent())
                 .map(entry -> entry.key().substring(prefix.length()))
@@ -81,7 +81,7 @@ public final class HostDirectory implements HostVerdicts {
 
     /** Whether the host's lease is valid, as far as this node knows. */
     public boolean alive(String hostId) {
-        return registry.now().get(ALIVE + hostId).isPresent();
+        return kvStore.now().get(ALIVE + hostId).isPresent();
     }
 
     /**
@@ -91,7 +91,7 @@ public final class HostDirectory implements HostVerdicts {
      * others are slow. While no host has a lease, the list is empty, because each host would found its own cluster.
      */
     public List<Address> seedNodes(String selfId, HostAddress self) {
-        List<String> living = registry.now().under(ALIVE).stream()
+        List<String> living = kvStore.now().under(ALIVE).stream()
                 .sorted(Comparator.comparingLong(Entry::modRevision)) // written by the grant, not by renewals
                 .map(entry -> entry.key().substring(ALIVE.length()))
                 .toList();

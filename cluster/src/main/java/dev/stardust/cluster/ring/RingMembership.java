@@ -1,8 +1,8 @@
 package dev.stardust.cluster.ring;
 
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.Registry;
+import dev.stardust.cluster.kv.Change;
+import dev.stardust.cluster.kv.KvStore;
+import dev.stardust.cluster.kv.Op;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -17,10 +17,10 @@ import java.util.function.UnaryOperator;
  * new owners tries every other member ({@link HashRing#readOrder}).
  */
 public final class RingMembership {
-    private final Registry registry;
+    private final KvStore kvStore;
 
-    public RingMembership(Registry registry) {
-        this.registry = registry;
+    public RingMembership(KvStore kvStore) {
+        this.kvStore = kvStore;
     }
 
     /**
@@ -30,7 +30,7 @@ public final class RingMembership {
      * @return the ring including the host
      */
     public CompletionStage<RingSnapshot> join(String host, int weight, int replication) {
-        return registry.change("adding host " + host + " to the chunk store", state -> {
+        return kvStore.change("adding host " + host + " to the chunk store", state -> {
             Optional<RingSnapshot> old = state.get(RingSnapshot.KEY).map(e -> RingSnapshot.fromJson(e.value()));
             RingSnapshot next = old.map(ring -> ring.with(host, weight))
                     .orElseGet(() -> RingSnapshot.first(host, weight, replication));
@@ -52,7 +52,7 @@ public final class RingMembership {
     }
 
     private CompletionStage<RingSnapshot> change(String what, UnaryOperator<RingSnapshot> edit) {
-        return registry.change(what, state -> {
+        return kvStore.change(what, state -> {
             RingSnapshot next = edit.apply(RingSnapshot.fromJson(
                     state.get(RingSnapshot.KEY).orElseThrow().value()));
             return new Change<>(

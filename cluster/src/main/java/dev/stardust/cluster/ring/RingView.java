@@ -1,7 +1,7 @@
 package dev.stardust.cluster.ring;
 
-import dev.stardust.cluster.registry.Registry;
-import dev.stardust.cluster.registry.WatchEvent;
+import dev.stardust.cluster.kv.KvStore;
+import dev.stardust.cluster.kv.WatchEvent;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -39,7 +39,7 @@ public final class RingView {
      * Calls the listener with the present ring, if there is one, and with each later one, until the watch is closed. It
      * must not block.
      */
-    public synchronized Registry.Watch onChange(Consumer<HashRing> listener) {
+    public synchronized KvStore.Watch onChange(Consumer<HashRing> listener) {
         listeners.add(listener);
         if (current != null) {
             listener.accept(current);
@@ -48,20 +48,20 @@ public final class RingView {
     }
 
     /** Follows the cluster state key {@link RingSnapshot#KEY} until the watch is closed. */
-    public Registry.Watch follow(Registry registry) {
-        Registry.Watch watch = registry.watch(RingSnapshot.KEY, event -> {
+    public KvStore.Watch follow(KvStore kvStore) {
+        KvStore.Watch watch = kvStore.watch(RingSnapshot.KEY, event -> {
             if (event instanceof WatchEvent.Written written) {
                 take(written.entry().key(), written.entry().value());
             } else if (event instanceof WatchEvent.Resync) {
-                refresh(registry);
+                refresh(kvStore);
             }
         });
-        refresh(registry);
+        refresh(kvStore);
         return watch;
     }
 
-    private void refresh(Registry registry) {
-        registry.now().get(RingSnapshot.KEY).ifPresent(entry -> take(entry.key(), entry.value()));
+    private void refresh(KvStore kvStore) {
+        kvStore.now().get(RingSnapshot.KEY).ifPresent(entry -> take(entry.key(), entry.value()));
     }
 
     private void take(String key, String value) {

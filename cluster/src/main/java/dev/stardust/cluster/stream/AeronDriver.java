@@ -58,7 +58,7 @@ public final class AeronDriver implements AutoCloseable {
     static final int WANTED_SOCKET_BYTES = 2 << 20;
 
     private final Function<IncomingFlows, MediaDriver.Context> settings;
-    private final Path folder;
+    private final Path directory;
     private final DriverIdleStrategy idle;
 
     private final SharedLimits limits;
@@ -73,7 +73,7 @@ public final class AeronDriver implements AutoCloseable {
     private AeronDriver(
             Function<IncomingFlows, MediaDriver.Context> settings,
             RunningDriver driver,
-            Path folder,
+            Path directory,
             DriverIdleStrategy idle,
             SharedLimits limits,
             StreamActivity activity,
@@ -84,7 +84,7 @@ public final class AeronDriver implements AutoCloseable {
         this.idle = idle;
         this.settings = settings;
         this.driver = driver;
-        this.folder = folder;
+        this.directory = directory;
         checkSpace();
         clock.every(SPACE_CHECK_MS, "checking the free space for streams", this::checkSpace);
         clock.every(SPACE_CHECK_MS, "restarting the media driver", this::restartIfCrashed);
@@ -94,16 +94,16 @@ public final class AeronDriver implements AutoCloseable {
     synchronized void restartIfCrashed() {
         if (closed
                 || !driver.hasCrashed()
-                || folder.toAbsolutePath().getParent().toFile().getUsableSpace() < RESTART_FREE_BYTES) {
+                || directory.toAbsolutePath().getParent().toFile().getUsableSpace() < RESTART_FREE_BYTES) {
             return;
         }
         try {
-            SharedLimits.moveOut(folder);
+            SharedLimits.moveOut(directory);
             clients.watch(null);
             driver.close();
             driver = new RunningDriver(settings.apply(new IncomingFlows()));
             clients.watch(driver.counters());
-            SharedLimits.moveBack(folder);
+            SharedLimits.moveBack(directory);
             LOG.info("the media driver has restarted");
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -111,12 +111,12 @@ public final class AeronDriver implements AutoCloseable {
     }
 
     private void checkSpace() {
-        limits.allowLargeBuffers(folder.toFile().getUsableSpace() >= LARGE_BUFFERS_FREE_BYTES);
+        limits.allowLargeBuffers(directory.toFile().getUsableSpace() >= LARGE_BUFFERS_FREE_BYTES);
     }
 
     /** Starts a driver for loopback traffic only. */
-    public static AeronDriver start(Path folder) {
-        return start(folder, StreamTransport.DEFAULT_MTU_BYTES);
+    public static AeronDriver start(Path directory) {
+        return start(directory, StreamTransport.DEFAULT_MTU_BYTES);
     }
 
     /**
@@ -124,18 +124,18 @@ public final class AeronDriver implements AutoCloseable {
      *
      * @param datagramBytes the largest datagram payload to send: see {@link DatagramSize}
      */
-    public static AeronDriver start(Path folder, int datagramBytes) {
-        return start(folder, datagramBytes, SocketOptions.NONE);
+    public static AeronDriver start(Path directory, int datagramBytes) {
+        return start(directory, datagramBytes, SocketOptions.NONE);
     }
 
     /** Starts a driver that batches datagrams into one system call where the socket options allow it. */
-    public static AeronDriver start(Path folder, int datagramBytes, SocketOptions options) {
-        return start(folder, datagramBytes, options, new StreamActivity(System::nanoTime));
+    public static AeronDriver start(Path directory, int datagramBytes, SocketOptions options) {
+        return start(directory, datagramBytes, options, new StreamActivity(System::nanoTime));
     }
 
-    static AeronDriver start(Path folder, int datagramBytes, SocketOptions options, StreamActivity activity) {
+    static AeronDriver start(Path directory, int datagramBytes, SocketOptions options, StreamActivity activity) {
         try {
-            Files.createDirectories(folder.toAbsolutePath().getParent());
+            Files.createDirectories(directory.toAbsolutePath().getParent());
             int receiveBytes = receiveBufferBytes();
             DriverClients clients = new DriverClients();
             HelperIdleStrategy helper = new HelperIdleStrategy(activity);
@@ -144,7 +144,7 @@ public final class AeronDriver implements AutoCloseable {
             AtomicReference<SharedLimits> limits = new AtomicReference<>();
             int sendBytes = sendBufferBytes();
             Function<IncomingFlows, MediaDriver.Context> settings = flows -> new MediaDriver.Context()
-                    .aeronDirectoryName(folder.toAbsolutePath().toString())
+                    .aeronDirectoryName(directory.toAbsolutePath().toString())
                     .dirDeleteOnStart(true)
                     .dirDeleteOnShutdown(true)
                     .threadingMode(ThreadingMode.SHARED)
@@ -172,15 +172,15 @@ public final class AeronDriver implements AutoCloseable {
                     .errorHandler(AeronDriver::log);
             RunningDriver driver = new RunningDriver(settings.apply(new IncomingFlows()));
             try {
-                limits.set(SharedLimits.create(folder));
+                limits.set(SharedLimits.create(directory));
                 clients.watch(driver.counters());
-                return new AeronDriver(settings, driver, folder, idle, limits.get(), activity, clients);
+                return new AeronDriver(settings, driver, directory, idle, limits.get(), activity, clients);
             } catch (IOException e) {
                 driver.close();
                 throw e;
             }
         } catch (IOException | RuntimeException e) {
-            throw new StreamException(Reason.DRIVER, "cannot start the Aeron media driver in " + folder, e);
+            throw new StreamException(Reason.DRIVER, "cannot start the Aeron media driver in " + directory, e);
         }
     }
 
@@ -206,7 +206,7 @@ public final class AeronDriver implements AutoCloseable {
      */
     public StreamTransport connect(String endpoint) {
         return new StreamTransport(
-                folder, endpoint, new HelperIdleStrategy(activity), activity::expect, clients::setWakingClient);
+                directory, endpoint, new HelperIdleStrategy(activity), activity::expect, clients::setWakingClient);
     }
 
     /** Wakes the driver, so that a stream that is about to be opened opens faster. */
@@ -220,8 +220,8 @@ public final class AeronDriver implements AutoCloseable {
     }
 
     /** Returns the directory that clients connect to. */
-    public Path folder() {
-        return folder;
+    public Path directory() {
+        return directory;
     }
 
     @Override

@@ -32,28 +32,28 @@ final class SharedLimits {
     }
 
     /** Creates the file, for the driver. */
-    static SharedLimits create(Path folder) throws IOException {
-        Files.deleteIfExists(folder.resolveSibling(FILE));
+    static SharedLimits create(Path directory) throws IOException {
+        Files.deleteIfExists(directory.resolveSibling(FILE));
         // A worker may reconnect at any time, and must not map a file that is still empty.
-        AtomicWrite.to(folder.resolve(FILE)).viaSuffix(".new").write(new byte[BYTES]);
-        return open(folder);
+        AtomicWrite.to(directory.resolve(FILE)).viaSuffix(".new").write(new byte[BYTES]);
+        return open(directory);
     }
 
     /** Saves the file while a restart empties the driver's directory, so that existing mappings stay shared. */
-    static void moveOut(Path folder) throws IOException {
-        if (Files.exists(folder.resolve(FILE))) {
-            Files.move(folder.resolve(FILE), folder.resolveSibling(FILE), StandardCopyOption.ATOMIC_MOVE);
+    static void moveOut(Path directory) throws IOException {
+        if (Files.exists(directory.resolve(FILE))) {
+            Files.move(directory.resolve(FILE), directory.resolveSibling(FILE), StandardCopyOption.ATOMIC_MOVE);
         }
     }
 
-    static void moveBack(Path folder) throws IOException {
-        Files.move(folder.resolveSibling(FILE), folder.resolve(FILE), StandardCopyOption.ATOMIC_MOVE);
+    static void moveBack(Path directory) throws IOException {
+        Files.move(directory.resolveSibling(FILE), directory.resolve(FILE), StandardCopyOption.ATOMIC_MOVE);
     }
 
     /** A client can connect to a restarted driver before {@link #moveBack}. */
-    static SharedLimits open(Path folder) throws IOException {
-        Optional<SharedLimits> movedOut = map(folder.resolveSibling(FILE));
-        return (movedOut.isPresent() ? movedOut : map(folder.resolve(FILE)))
+    static SharedLimits open(Path directory) throws IOException {
+        Optional<SharedLimits> movedOut = map(directory.resolveSibling(FILE));
+        return (movedOut.isPresent() ? movedOut : map(directory.resolve(FILE)))
                 .orElseGet(() -> new SharedLimits(new UnsafeBuffer(ByteBuffer.allocateDirect(BYTES))));
     }
 

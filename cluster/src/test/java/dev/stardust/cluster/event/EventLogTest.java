@@ -13,10 +13,10 @@ import org.junit.jupiter.api.io.TempDir;
 
 class EventLogTest {
     @TempDir
-    Path folder;
+    Path directory;
 
     private EventLog open() throws IOException {
-        return new EventLog(folder.resolve("events.log"), () -> 7);
+        return new EventLog(directory.resolve("events.log"), () -> 7);
     }
 
     @Test
@@ -24,15 +24,15 @@ class EventLogTest {
         try (EventLog log = open()) {
             log.add("vm", "a", "one\n\033[2J", "ann");
         }
-        Files.writeString(folder.resolve("events.log"), "{\"number\":2,\"at", StandardOpenOption.APPEND);
+        Files.writeString(directory.resolve("events.log"), "{\"number\":2,\"at", StandardOpenOption.APPEND);
         try (EventLog log = open()) {
             log.add("vm", "a", "two");
         }
         try (EventLog log = open()) {
             assertEquals(
                     List.of(
-                            new Happening(1, 7, "vm", "a", "one  [2J", "ann", null, null),
-                            new Happening(2, 7, "vm", "a", "two", "", null, null)),
+                            new ClusterEvent(1, 7, "vm", "a", "one  [2J", "ann", null, null),
+                            new ClusterEvent(2, 7, "vm", "a", "two", "", null, null)),
                     log.after(0));
         }
     }

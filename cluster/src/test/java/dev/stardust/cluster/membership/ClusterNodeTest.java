@@ -4,9 +4,9 @@ import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.cluster.registry.FakeRegistry;
-import dev.stardust.cluster.registry.LeaseKeeper;
-import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.kv.FakeKvStore;
+import dev.stardust.cluster.kv.LeaseKeeper;
+import dev.stardust.cluster.kv.Op;
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.net.InetAddress;
@@ -31,8 +31,8 @@ import org.junit.jupiter.api.Test;
 class ClusterNodeTest {
     private static final long DEADLINE_S = 90;
 
-    private final FakeRegistry registry = new FakeRegistry();
-    private final HostDirectory directory = new HostDirectory(registry);
+    private final FakeKvStore kvStore = new FakeKvStore();
+    private final HostDirectory directory = new HostDirectory(kvStore);
     private final BlockingQueue<String> answers = new LinkedBlockingQueue<>();
     private ClusterNode<Void> a;
     private Process b;
@@ -42,10 +42,10 @@ class ClusterNodeTest {
     void startBoth() throws Exception {
         int portA = freePort();
         int portB = freePort();
-        TalkingNode.enter(registry, "a", portA);
-        a = TalkingNode.start(registry, "a", portA, answers::add);
+        TalkingNode.enter(kvStore, "a", portA);
+        a = TalkingNode.start(kvStore, "a", portA, answers::add);
         eventually("a is up", () -> TalkingNode.up(a) == 1);
-        TalkingNode.enter(registry, "b", portB);
+        TalkingNode.enter(kvStore, "b", portB);
         b = new ProcessBuilder(
                         Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                         "-Xmx192m",
@@ -140,10 +140,10 @@ class ClusterNodeTest {
         Thread.sleep(2_500); // Five polls of the downing actor, none of which may down a member.
         assertTrue(unreachable(lost) && members().contains(lost), "its lease lives");
 
-        TalkingNode.commit(registry, new Op.LeaseEnd(LeaseKeeper.leaseOf("b"), "not renewed"));
+        TalkingNode.commit(kvStore, new Op.LeaseEnd(LeaseKeeper.leaseOf("b"), "not renewed"));
         eventually("b is removed", () -> !members().contains(lost));
         assertEquals(1, a.starts());
-        TalkingNode.enter(registry, "b", lost.address().getPort().get());
+        TalkingNode.enter(kvStore, "b", lost.address().getPort().get());
         signalB("CONT");
         eventually("b has another actor system in its process", () -> stateOfB.equals("starts=2 up=2"));
         eventually("a knows it", () -> TalkingNode.up(a) == 2);

@@ -5,10 +5,10 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.typesafe.config.ConfigFactory;
+import dev.stardust.cluster.kv.FakeKvStore;
+import dev.stardust.cluster.kv.Op;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.registry.FakeRegistry;
-import dev.stardust.cluster.registry.Op;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -23,11 +23,11 @@ import org.junit.jupiter.api.Test;
 final class HostsTest {
     private final ActorSystem<Void> system =
             ActorSystem.create(Behaviors.empty(), "hosts", ConfigFactory.parseString("pekko.actor.provider = local"));
-    private final FakeRegistry registry = new FakeRegistry();
-    private final Hosts hosts = new Hosts(() -> system, new HostDirectory(registry)) {
+    private final FakeKvStore kvStore = new FakeKvStore();
+    private final Hosts hosts = new Hosts(() -> system, new HostDirectory(kvStore)) {
         @Override
         public <M> ActorRef<M> actor(String hostId, String name) {
-            return registry.now().get(HostDirectory.HOSTS + hostId).isPresent()
+            return kvStore.now().get(HostDirectory.HOSTS + hostId).isPresent()
                     ? system.ignoreRef()
                     : super.actor(hostId, name);
         }
@@ -36,7 +36,7 @@ final class HostsTest {
     /** The host has an older version, so that the interpreter chooses the recipient. */
     @BeforeEach
     void enterAHost() {
-        TalkingNode.enter(registry, "a", 7701);
+        TalkingNode.enter(kvStore, "a", 7701);
     }
 
     @AfterEach
@@ -76,8 +76,8 @@ final class HostsTest {
     @Test
     void silentHostIsReportedByItsName() {
         String entry =
-                registry.now().get(HostDirectory.HOSTS + "a").orElseThrow().value();
-        TalkingNode.commit(registry, new Op.Put(HostDirectory.HOSTS + "a", entry.replace("\"a\"", "\"node-1\""), ""));
+                kvStore.now().get(HostDirectory.HOSTS + "a").orElseThrow().value();
+        TalkingNode.commit(kvStore, new Op.Put(HostDirectory.HOSTS + "a", entry.replace("\"a\"", "\"node-1\""), ""));
 
         assertFails(
                 ErrorCode.TIMEOUT,

@@ -4,9 +4,9 @@ import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.cluster.registry.FakeRegistry;
-import dev.stardust.cluster.registry.LeaseKeeper;
-import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.kv.FakeKvStore;
+import dev.stardust.cluster.kv.LeaseKeeper;
+import dev.stardust.cluster.kv.Op;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import org.junit.jupiter.api.Test;
@@ -16,18 +16,18 @@ import org.junit.jupiter.api.Timeout;
 class SeedChangeTest {
     @Test
     void waitingNodeFoundsClusterOnceItIsTheOldest() throws Exception {
-        FakeRegistry registry = new FakeRegistry();
+        FakeKvStore kvStore = new FakeKvStore();
         int[] ports = new int[2];
         try (ServerSocket one = new ServerSocket(0, 1, InetAddress.getLoopbackAddress());
                 ServerSocket two = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             ports[0] = one.getLocalPort();
             ports[1] = two.getLocalPort();
         }
-        TalkingNode.enter(registry, "older", ports[0]);
-        TalkingNode.enter(registry, "a", ports[1]);
-        try (ClusterNode<Void> a = TalkingNode.start(registry, "a", ports[1], answer -> {})) {
+        TalkingNode.enter(kvStore, "older", ports[0]);
+        TalkingNode.enter(kvStore, "a", ports[1]);
+        try (ClusterNode<Void> a = TalkingNode.start(kvStore, "a", ports[1], answer -> {})) {
             assertEquals(0, TalkingNode.up(a));
-            TalkingNode.commit(registry, new Op.LeaseEnd(LeaseKeeper.leaseOf("older"), "not renewed"));
+            TalkingNode.commit(kvStore, new Op.LeaseEnd(LeaseKeeper.leaseOf("older"), "not renewed"));
             eventually(() -> assertTrue(TalkingNode.up(a) != 0));
             assertEquals(1, a.starts());
         }

@@ -2,7 +2,7 @@ package dev.stardust.cluster.membership;
 
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.cluster.registry.FakeRegistry;
+import dev.stardust.cluster.kv.FakeKvStore;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import org.apache.pekko.actor.ExtendedActorSystem;
@@ -15,14 +15,14 @@ import org.junit.jupiter.api.Timeout;
 class StuckEndTest {
     @Test
     void stuckActorSystemReleasesItsPort() throws Exception {
-        FakeRegistry registry = new FakeRegistry();
+        FakeKvStore kvStore = new FakeKvStore();
         int port;
         try (ServerSocket free = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             port = free.getLocalPort();
         }
-        TalkingNode.enter(registry, "a", port);
+        TalkingNode.enter(kvStore, "a", port);
         ExtendedActorSystem stuck;
-        try (ClusterNode<Void> node = TalkingNode.start(registry, "a", port, answer -> {})) {
+        try (ClusterNode<Void> node = TalkingNode.start(kvStore, "a", port, answer -> {})) {
             stuck = (ExtendedActorSystem) node.classicSystem();
             // Like Artery, this hook keeps the system's actors alive until it reports that it is done.
             stuck.systemGuardian()
@@ -32,6 +32,6 @@ class StuckEndTest {
         }
 
         assertTrue(stuck.whenTerminated().isCompleted());
-        TalkingNode.start(registry, "a", port, answer -> {}).close();
+        TalkingNode.start(kvStore, "a", port, answer -> {}).close();
     }
 }

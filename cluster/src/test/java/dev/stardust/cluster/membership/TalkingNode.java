@@ -1,11 +1,11 @@
 package dev.stardust.cluster.membership;
 
+import dev.stardust.cluster.kv.FakeKvStore;
+import dev.stardust.cluster.kv.LeaseKeeper;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.cluster.kv.Txn;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.WireTypes;
-import dev.stardust.cluster.registry.FakeRegistry;
-import dev.stardust.cluster.registry.LeaseKeeper;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.Txn;
 import java.util.List;
 import java.util.UUID;
 import java.util.function.Consumer;
@@ -32,12 +32,12 @@ final class TalkingNode {
      * number of members that are up.
      */
     public static void main(String[] args) throws Exception {
-        FakeRegistry registry = new FakeRegistry();
+        FakeKvStore kvStore = new FakeKvStore();
         // This node registers last. As the oldest, it would form its own cluster if the others responded late.
         for (int i = args.length - 2; i >= 0; i -= 2) {
-            enter(registry, args[i], Integer.parseInt(args[i + 1]));
+            enter(kvStore, args[i], Integer.parseInt(args[i + 1]));
         }
-        ClusterNode<Void> node = start(registry, args[0], Integer.parseInt(args[1]), answer -> {});
+        ClusterNode<Void> node = start(kvStore, args[0], Integer.parseInt(args[1]), answer -> {});
         while (System.in.available() == 0) {
             System.out.println("starts=" + node.starts() + " up=" + up(node));
             System.out.flush();
@@ -50,10 +50,10 @@ final class TalkingNode {
         return new HostAddress("127.0.0.1", 1, arteryPort, 1, 1);
     }
 
-    static void enter(FakeRegistry registry, String id, int arteryPort) {
+    static void enter(FakeKvStore kvStore, String id, int arteryPort) {
         String lease = LeaseKeeper.leaseOf(id);
         commit(
-                registry,
+                kvStore,
                 new Op.LeaseRenew(lease, 1000),
                 new Op.Put(LeaseKeeper.aliveKey(id), "boot", lease),
                 new Op.Put(
@@ -64,14 +64,14 @@ final class TalkingNode {
                                 .formatted(id, arteryPort)));
     }
 
-    static void commit(FakeRegistry registry, Op... ops) {
-        registry.commit(new Txn(UUID.randomUUID().toString(), List.of(), List.of(ops)))
+    static void commit(FakeKvStore kvStore, Op... ops) {
+        kvStore.commit(new Txn(UUID.randomUUID().toString(), List.of(), List.of(ops)))
                 .toCompletableFuture()
                 .join();
     }
 
-    static ClusterNode<Void> start(FakeRegistry registry, String id, int arteryPort, Consumer<String> answers) {
-        HostDirectory directory = new HostDirectory(registry);
+    static ClusterNode<Void> start(FakeKvStore kvStore, String id, int arteryPort, Consumer<String> answers) {
+        HostDirectory directory = new HostDirectory(kvStore);
         WireTypes types = new WireTypes().register("test.ask", 1, Ask.class).register("test.answer", 1, Answer.class);
         HostAddress address = address(arteryPort);
         return ClusterNode.start(

@@ -12,7 +12,7 @@ class StreamBoundaryTest {
         noClasses()
                 .should()
                 .dependOnClassesThat()
-                .resideInAnyPackage("org.apache.pekko..", "org.apache.ratis..", "dev.stardust.cluster.registry..")
+                .resideInAnyPackage("org.apache.pekko..", "org.apache.ratis..", "dev.stardust.cluster.kv..")
                 .check(new ClassFileImporter()
                         .withImportOption(new ImportOption.DoNotIncludeTests())
                         .importPackages("dev.stardust.cluster.stream"));

@@ -41,7 +41,7 @@ class StreamTest {
     private static final long WAIT_MS = 30_000;
     private static final FrameHandler IGNORE = (buffer, offset, length) -> true;
 
-    private Path folder;
+    private Path directory;
     private AeronDriver driverA;
     private AeronDriver driverB;
     private String endpointB;
@@ -50,12 +50,12 @@ class StreamTest {
 
     @BeforeAll
     void start(@TempDir Path temp) throws IOException {
-        folder = temp;
+        directory = temp;
         driverA = AeronDriver.start(temp.resolve("run-a/aeron"));
         driverB = AeronDriver.start(temp.resolve("run-b/aeron"));
         endpointB = freeEndpoint();
-        a = StreamTransport.connect(driverA.folder(), freeEndpoint());
-        b = StreamTransport.connect(driverB.folder(), endpointB);
+        a = StreamTransport.connect(driverA.directory(), freeEndpoint());
+        b = StreamTransport.connect(driverB.directory(), endpointB);
     }
 
     @AfterAll
@@ -64,7 +64,7 @@ class StreamTest {
         b.close();
         driverA.close();
         driverB.close();
-        assertFalse(Files.exists(folder.resolve("run-a/aeron")), "the driver's folder is left behind");
+        assertFalse(Files.exists(directory.resolve("run-a/aeron")), "the driver's folder is left behind");
     }
 
     private static String freeEndpoint() throws IOException {
@@ -107,11 +107,11 @@ class StreamTest {
 
     @Test
     void datagramsHaveTheConfiguredSize() {
-        try (AeronDriver small = AeronDriver.start(folder.resolve("run-small/aeron"), 1440);
+        try (AeronDriver small = AeronDriver.start(directory.resolve("run-small/aeron"), 1440);
                 Aeron client = Aeron.connect(
-                        new Aeron.Context().aeronDirectoryName(small.folder().toString()));
+                        new Aeron.Context().aeronDirectoryName(small.directory().toString()));
                 Publication publication = client.addExclusivePublication("aeron:udp?endpoint=" + endpointB, 1);
-                StreamTransport c = StreamTransport.connect(small.folder(), "127.0.0.1:1");
+                StreamTransport c = StreamTransport.connect(small.directory(), "127.0.0.1:1");
                 StreamReceiver receiver = b.openReceiver();
                 StreamSender sender = c.openSender(receiver.session())) {
             assertEquals(1440 - 32, publication.maxPayloadLength());
@@ -189,11 +189,11 @@ class StreamTest {
     @Test
     void preallocatedStreamSurvivesFullDisk() throws Exception {
         assertEquals("root", System.getProperty("user.name"), "this test mounts a small tmpfs: run it as root");
-        Path small = Files.createDirectory(folder.resolve("small"));
+        Path small = Files.createDirectory(directory.resolve("small"));
         run("mount", "-t", "tmpfs", "-o", "size=44m", "tmpfs", small.toString());
         try (AeronDriver driver = AeronDriver.start(small.resolve("aeron"));
-                StreamTransport both =
-                        StreamTransport.connect(driver.folder(), freeEndpoint()).reserving();
+                StreamTransport both = StreamTransport.connect(driver.directory(), freeEndpoint())
+                        .reserving();
                 StreamReceiver receiver = both.openReceiver();
                 StreamSender sender = both.openSender(receiver.session())) {
             sender.awaitConnected(WAIT_MS);
@@ -281,8 +281,8 @@ class StreamTest {
 
     @Test
     void aReceiversDriverThatDiesIsAnErrorForTheSender() throws IOException {
-        AeronDriver mortal = AeronDriver.start(folder.resolve("run-c/aeron"));
-        StreamTransport c = StreamTransport.connect(mortal.folder(), freeEndpoint());
+        AeronDriver mortal = AeronDriver.start(directory.resolve("run-c/aeron"));
+        StreamTransport c = StreamTransport.connect(mortal.directory(), freeEndpoint());
         try (StreamReceiver receiver = c.openReceiver();
                 StreamSender sender = a.openSender(receiver.session())) {
             sender.awaitConnected(WAIT_MS);
@@ -326,8 +326,8 @@ class StreamTest {
     @Test
     void ignoresFramesWithWrongToken() {
         try (StreamReceiver receiver = b.openReceiver();
-                Aeron stranger = Aeron.connect(
-                        new Aeron.Context().aeronDirectoryName(driverA.folder().toString()))) {
+                Aeron stranger = Aeron.connect(new Aeron.Context()
+                        .aeronDirectoryName(driverA.directory().toString()))) {
             StreamSession session = receiver.session();
             Publication forger = stranger.addExclusivePublication(
                     "aeron:udp?endpoint=" + endpointB + "|session-id=" + session.sessionId(), session.streamId());
@@ -374,8 +374,8 @@ class StreamTest {
     @Test
     void aMissingFrameBreaksTheStream() {
         try (StreamReceiver receiver = b.openReceiver();
-                Aeron other = Aeron.connect(
-                        new Aeron.Context().aeronDirectoryName(driverA.folder().toString()))) {
+                Aeron other = Aeron.connect(new Aeron.Context()
+                        .aeronDirectoryName(driverA.directory().toString()))) {
             StreamSession session = receiver.session();
             Publication publication = other.addExclusivePublication(
                     "aeron:udp?endpoint=" + endpointB + "|session-id=" + session.sessionId(), session.streamId());
@@ -496,7 +496,7 @@ class StreamTest {
 
     @Test
     void transportReconnectsAfterDriverRestart() throws IOException {
-        Path aeron = folder.resolve("run-d/aeron");
+        Path aeron = directory.resolve("run-d/aeron");
         AeronDriver first = AeronDriver.start(aeron);
         try (StreamTransport d = StreamTransport.connect(aeron, freeEndpoint())) {
             StreamReceiver old = d.openReceiver();
@@ -514,7 +514,7 @@ class StreamTest {
                     sender.finish(WAIT_MS);
                     pollToEnd(receiver, IGNORE);
                 }
-                assertTrue(Files.isDirectory(second.folder()));
+                assertTrue(Files.isDirectory(second.directory()));
             }
         }
     }
@@ -523,7 +523,7 @@ class StreamTest {
     @Test
     void aCrashedDriverRestartsOnItsPortWithItsLimitsOnceTheDiskHasSpace() throws Exception {
         assertEquals("root", System.getProperty("user.name"), "this test mounts a small tmpfs: run it as root");
-        Path small = Files.createDirectory(folder.resolve("crash"));
+        Path small = Files.createDirectory(directory.resolve("crash"));
         AtomicBoolean faults = new AtomicBoolean();
         CompletableFuture<Thread> crashed = new CompletableFuture<>();
         StreamActivity activity = new StreamActivity(() -> {
@@ -565,7 +565,7 @@ class StreamTest {
     @Test
     void noDriverIsAClearError() {
         StreamException none = assertThrows(
-                StreamException.class, () -> StreamTransport.connect(folder.resolve("nowhere"), endpointB));
+                StreamException.class, () -> StreamTransport.connect(directory.resolve("nowhere"), endpointB));
         assertEquals(Reason.DRIVER, none.reason());
     }
 
@@ -579,7 +579,7 @@ class StreamTest {
                         "-cp",
                         System.getProperty("java.class.path"),
                         StreamChild.class.getName(),
-                        driverA.folder().toString(),
+                        driverA.directory().toString(),
                         freeEndpoint(),
                         Integer.toString(frames),
                         session.endpoint(),

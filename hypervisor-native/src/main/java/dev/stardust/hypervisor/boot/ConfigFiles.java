@@ -60,7 +60,7 @@ final class ConfigFiles {
     }
 
     /** Returns the directory of an absolute path, with its trailing slash. */
-    static String folder(String path) {
+    static String directory(String path) {
         return path.substring(0, path.lastIndexOf('/') + 1);
     }
 }

@@ -60,7 +60,7 @@ final class GrubConfig {
     private GrubConfig(ConfigFiles files, String path) {
         this.files = files;
         this.path = path;
-        variables.put("prefix", ConfigFiles.folder(path).replaceFirst("(.)/$", "$1"));
+        variables.put("prefix", ConfigFiles.directory(path).replaceFirst("(.)/$", "$1"));
         variables.put("grub_platform", "pc");
         variables.put("grub_cpu", "i386");
     }

@@ -145,10 +145,10 @@ public final class IsoBootConfig {
      * @throws BootException if a file is missing from the ISO
      * @throws IOException if the directory cannot be written
      */
-    public Extracted extract(IsoImage image, Entry entry, Path folder) throws IOException {
-        Path kernel = folder.resolve("kernel");
+    public Extracted extract(IsoImage image, Entry entry, Path directory) throws IOException {
+        Path kernel = directory.resolve("kernel");
         copy(image, List.of(entry.kernel()), MAX_KERNEL_BYTES, kernel);
-        Path initrd = entry.initrds().isEmpty() ? null : folder.resolve("initrd");
+        Path initrd = entry.initrds().isEmpty() ? null : directory.resolve("initrd");
         if (initrd != null) {
             copy(image, entry.initrds(), MAX_INITRD_BYTES, initrd);
         }

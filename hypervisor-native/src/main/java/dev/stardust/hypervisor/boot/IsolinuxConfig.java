@@ -19,7 +19,7 @@ final class IsolinuxConfig {
     private static final String INITRD = "initrd=";
 
     private final ConfigFiles files;
-    private final String folder;
+    private final String directory;
     private final List<Label> labels = new ArrayList<>();
     private String globalAppend = "";
     private String defaultId = "";
@@ -41,14 +41,14 @@ final class IsolinuxConfig {
         }
     }
 
-    private IsolinuxConfig(ConfigFiles files, String folder) {
+    private IsolinuxConfig(ConfigFiles files, String directory) {
         this.files = files;
-        this.folder = folder;
+        this.directory = directory;
     }
 
     /** Returns the Linux entries of a configuration, given the absolute path and text of its top-level file. */
     static List<IsoBootConfig.Entry> parse(ConfigFiles files, String path, String text) {
-        IsolinuxConfig config = new IsolinuxConfig(files, ConfigFiles.folder(path));
+        IsolinuxConfig config = new IsolinuxConfig(files, ConfigFiles.directory(path));
         config.read(text);
         return config.entries();
     }
@@ -162,7 +162,7 @@ final class IsolinuxConfig {
     }
 
     private String absolute(String name) {
-        return name.startsWith("/") ? name : folder + name;
+        return name.startsWith("/") ? name : directory + name;
     }
 
     private static String firstWord(String text) {

@@ -30,7 +30,7 @@ public final class OwnerOnly {
     }
 
     /** Returns the attributes for creating a private directory. */
-    public static FileAttribute<?>[] folder() {
+    public static FileAttribute<?>[] directory() {
         return mode("rwx------");
     }
 

@@ -18,8 +18,8 @@ public final class PackedLibrary {
      * @param firstCall a call into the library, needed because jnr-ffi loads it lazily
      */
     public static <T> T load(Class<T> functions, String resource, Consumer<T> firstCall) throws IOException {
-        Path folder = Files.createTempDirectory("stardust-library-");
-        Path file = folder.resolve(Path.of(resource).getFileName());
+        Path directory = Files.createTempDirectory("stardust-library-");
+        Path file = directory.resolve(Path.of(resource).getFileName());
         try (InputStream in = functions.getResourceAsStream(resource)) {
             if (in == null) {
                 throw new IOException(
@@ -38,7 +38,7 @@ public final class PackedLibrary {
             throw better;
         } finally {
             Files.deleteIfExists(file);
-            Files.deleteIfExists(folder);
+            Files.deleteIfExists(directory);
         }
     }
 }

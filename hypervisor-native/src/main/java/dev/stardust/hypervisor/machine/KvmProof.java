@@ -26,33 +26,33 @@ public final class KvmProof {
      * Runs the probe process. Blocks for about a second. A probe is killed after 20 seconds, and one that timed out is
      * repeated once.
      *
-     * @param folder an existing directory for temporary files
+     * @param directory an existing directory for temporary files
      * @param javaOptions the options for the probe's JVM, without the class path
      * @param classPath a class path with this class and its dependencies
      */
-    public static KvmSupport run(Path folder, List<String> javaOptions, String classPath) {
+    public static KvmSupport run(Path directory, List<String> javaOptions, String classPath) {
         if (!KvmSystem.mayBeOpened()) {
-            return KvmSupport.find(folder); // This only reports why KVM cannot be opened, and runs no guest.
+            return KvmSupport.find(directory); // This only reports why KVM cannot be opened, and runs no guest.
         }
         List<String> command = new ArrayList<>();
         command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
         command.addAll(javaOptions);
-        command.addAll(List.of("-cp", classPath, KvmProof.class.getName(), folder.toString()));
-        return runPatiently(command, folder, LIMIT_S);
+        command.addAll(List.of("-cp", classPath, KvmProof.class.getName(), directory.toString()));
+        return runPatiently(command, directory, LIMIT_S);
     }
 
     /** A node is busiest while it starts, and the result lasts until it restarts. */
-    static KvmSupport runPatiently(List<String> command, Path folder, int limitS) {
-        KvmSupport first = runProbe(command, folder, limitS);
+    static KvmSupport runPatiently(List<String> command, Path directory, int limitS) {
+        KvmSupport first = runProbe(command, directory, limitS);
         if (!first.timedOut()) {
             return first;
         }
-        KvmSupport second = runProbe(command, folder, limitS);
+        KvmSupport second = runProbe(command, directory, limitS);
         return second.usable() || !first.usable() ? second : first;
     }
 
     /** Runs a command that prints in the format of {@link #main}, with a timeout, and parses its result. */
-    static KvmSupport runProbe(List<String> command, Path folder, int limitS) {
+    static KvmSupport runProbe(List<String> command, Path directory, int limitS) {
         Process process = null;
         try {
             process = new ProcessBuilder(command)
@@ -85,20 +85,20 @@ public final class KvmProof {
             return KvmSupport.none("interrupted while waiting for the KVM probe");
         } finally {
             if (process != null) {
-                cleanUp(process, folder);
+                cleanUp(process, directory);
             }
         }
     }
 
     /** A probe that timed out or crashed has not removed its files. */
-    private static void cleanUp(Process process, Path folder) {
+    private static void cleanUp(Process process, Path directory) {
         // The wait is bounded, because a process that hangs in KVM may ignore even SIGKILL.
         process.destroyForcibly()
                 .onExit()
                 .completeOnTimeout(process, KILL_WAIT_S, TimeUnit.SECONDS)
                 .join();
         try {
-            KvmSupport.removeFiles(folder);
+            KvmSupport.removeFiles(directory);
         } catch (IOException e) {
             // The result is valid anyway, and the next probe replaces the files.
         }
@@ -110,10 +110,10 @@ public final class KvmProof {
      * @param args a directory for temporary files; if omitted, a temporary directory is created
      */
     public static void main(String[] args) throws IOException {
-        Path folder = args.length > 0 ? Path.of(args[0]) : Files.createTempDirectory("stardust-kvm-");
-        KvmSupport found = KvmSupport.find(folder);
+        Path directory = args.length > 0 ? Path.of(args[0]) : Files.createTempDirectory("stardust-kvm-");
+        KvmSupport found = KvmSupport.find(directory);
         if (args.length == 0) {
-            Files.delete(folder);
+            Files.delete(directory);
         }
         System.out.println(found.usable() + " " + found.linux() + " "
                 + String.valueOf(found.why()).replaceAll("\\s+", " "));

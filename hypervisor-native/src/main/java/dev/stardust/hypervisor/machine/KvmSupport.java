@@ -35,8 +35,8 @@ public record KvmSupport(boolean usable, boolean linux, String why, List<CpuTemp
 
     /** A probe guest and the serial output that it prints on success. */
     private record Guest(String kernel, int memoryMib, String arguments, String says) {
-        Path logIn(Path folder) {
-            return folder.resolve(kernel + ".log");
+        Path logIn(Path directory) {
+            return directory.resolve(kernel + ".log");
         }
     }
 
@@ -70,16 +70,16 @@ public record KvmSupport(boolean usable, boolean linux, String why, List<CpuTemp
     /**
      * Probes KVM by running one or two small guests. Blocks, usually for a few milliseconds.
      *
-     * @param folder an existing directory for temporary files
+     * @param directory an existing directory for temporary files
      */
-    public static KvmSupport find(Path folder) {
+    public static KvmSupport find(Path directory) {
         try {
             List<CpuTemplate> lacks = CpuTemplate.lackedBy(KvmSystem.shared().supportedCpuid());
-            Failure failure = run(PROBE, folder);
+            Failure failure = run(PROBE, directory);
             if (failure == null) {
                 return new KvmSupport(true, true, "", lacks);
             }
-            Failure worse = run(TEST_GUEST, folder);
+            Failure worse = run(TEST_GUEST, directory);
             return worse == null
                     ? new KvmSupport(
                             true,
@@ -101,9 +101,9 @@ public record KvmSupport(boolean usable, boolean linux, String why, List<CpuTemp
     }
 
     /** Runs a probe guest. Returns null on success. */
-    private static Failure run(Guest guest, Path folder) throws IOException {
-        Path kernel = folder.resolve(guest.kernel);
-        Path log = guest.logIn(folder);
+    private static Failure run(Guest guest, Path directory) throws IOException {
+        Path kernel = directory.resolve(guest.kernel);
+        Path log = guest.logIn(directory);
         try (InputStream in = KvmSupport.class.getResourceAsStream("/dev/stardust/hypervisor/guest/" + guest.kernel)) {
             Files.copy(in, kernel, StandardCopyOption.REPLACE_EXISTING);
             MachineSpec spec =
@@ -116,16 +116,16 @@ public record KvmSupport(boolean usable, boolean linux, String why, List<CpuTemp
                 machine.destroy().toCompletableFuture().join();
             }
         } finally {
-            removeFiles(folder);
+            removeFiles(directory);
         }
     }
 
     /** Removes the files that {@link #find} creates, and no others. */
-    static void removeFiles(Path folder) throws IOException {
+    static void removeFiles(Path directory) throws IOException {
         for (Guest guest : List.of(PROBE, TEST_GUEST)) {
-            Files.deleteIfExists(folder.resolve(guest.kernel));
-            Files.deleteIfExists(guest.logIn(folder));
-            Files.deleteIfExists(new SerialLogTimes(guest.logIn(folder)).file());
+            Files.deleteIfExists(directory.resolve(guest.kernel));
+            Files.deleteIfExists(guest.logIn(directory));
+            Files.deleteIfExists(new SerialLogTimes(guest.logIn(directory)).file());
         }
     }
 

@@ -22,12 +22,12 @@ import org.junit.jupiter.params.provider.ValueSource;
 class ConsoleContractTest {
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
-    void deliversAllInputAndStalledClientBlocksNobody(boolean linux, @TempDir Path folder) throws Exception {
-        Path path = folder.resolve("s");
+    void deliversAllInputAndStalledClientBlocksNobody(boolean linux, @TempDir Path directory) throws Exception {
+        Path path = directory.resolve("s");
         byte[] keys = new byte[3 * InputQueue.CAPACITY];
         new Random(1).nextBytes(keys);
         try (ConsoleLoop loop = new ConsoleLoop("test");
-                SerialLog log = new SerialLog(folder.resolve("log"));
+                SerialLog log = new SerialLog(directory.resolve("log"));
                 ConsoleBackend console = linux ? new ConsoleServer(path, log, loop) : new ThreadedConsole(path, log);
                 SocketChannel client = SocketChannel.open(UnixDomainSocketAddress.of(path))) {
             client.write(ByteBuffer.wrap(keys));

@@ -67,8 +67,8 @@ class LibcTest {
     }
 
     @Test
-    void sharedMappingWritesTheFileAndCopyOnWriteDoesNot(@TempDir Path folder) throws Exception {
-        Path file = Files.write(folder.resolve("f"), new byte[8192]);
+    void sharedMappingWritesTheFileAndCopyOnWriteDoesNot(@TempDir Path directory) throws Exception {
+        Path file = Files.write(directory.resolve("f"), new byte[8192]);
         int fd = Libc.open(file.toString(), OpenFlags.READ_WRITE);
         try (MappedMemory shared = MappedMemory.shared(fd, 8192);
                 MappedMemory copy = MappedMemory.copyOnWrite(fd, 8192);

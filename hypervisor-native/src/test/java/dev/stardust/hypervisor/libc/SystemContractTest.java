@@ -24,7 +24,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 @Timeout(60)
 class SystemContractTest {
     @TempDir
-    Path folder;
+    Path directory;
 
     private static LocalListener listener(boolean linux, Path path) {
         return linux ? new LinuxListener(path, 4) : new JavaListener(path, 4);
@@ -33,7 +33,7 @@ class SystemContractTest {
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void listenerReplacesOnlyStaleSocket(boolean linux) throws IOException {
-        Path path = folder.resolve("s");
+        Path path = directory.resolve("s");
         listener(linux, path).close();
         try (LocalListener listener = listener(linux, path)) {
             assertFalse(OwnerOnly.isExposed(path));
@@ -42,7 +42,7 @@ class SystemContractTest {
             assertNull(listener.accept(-1));
             assertThrows(RuntimeException.class, () -> listener(linux, path));
         }
-        Path file = Files.writeString(folder.resolve("file"), "mine");
+        Path file = Files.writeString(directory.resolve("file"), "mine");
         assertThrows(RuntimeException.class, () -> listener(linux, file));
         assertEquals("mine", Files.readString(file));
     }
@@ -50,7 +50,7 @@ class SystemContractTest {
     @ParameterizedTest
     @ValueSource(booleans = {true, false})
     void transfersBothWaysUntilDisconnect(boolean linux) throws Exception {
-        Path path = folder.resolve("s");
+        Path path = directory.resolve("s");
         try (LocalListener listener = listener(linux, path);
                 SocketChannel client = SocketChannel.open(UnixDomainSocketAddress.of(path));
                 LocalListener.Connection connection = listener.accept(-1);

@@ -20,24 +20,24 @@ class KvmProofTest {
     private static final int LIMIT_S = 1;
 
     @TempDir
-    Path folder;
+    Path directory;
 
     private KvmSupport answer(String script) {
-        return KvmProof.runProbe(List.of("sh", "-c", script), folder, LIMIT_S);
+        return KvmProof.runProbe(List.of("sh", "-c", script), directory, LIMIT_S);
     }
 
     @ParameterizedTest
     @ValueSource(strings = {"exec sleep 30", "kill -KILL $$"})
     void aProbeThatHangsOrCrashesLeavesOnlyUnrelatedFiles(String script) throws IOException {
         for (String kernel : List.of("probe.elf", "test-guest.elf")) {
-            Files.createFile(folder.resolve(kernel));
-            Files.createFile(new SerialLogTimes(Files.createFile(folder.resolve(kernel + ".log"))).file());
+            Files.createFile(directory.resolve(kernel));
+            Files.createFile(new SerialLogTimes(Files.createFile(directory.resolve(kernel + ".log"))).file());
         }
-        Path unrelated = Files.createFile(folder.resolve("unrelated"));
+        Path unrelated = Files.createFile(directory.resolve("unrelated"));
 
         assertFalse(answer(script).usable());
 
-        try (Stream<Path> files = Files.list(folder)) {
+        try (Stream<Path> files = Files.list(directory)) {
             assertEquals(List.of(unrelated), files.toList());
         }
     }
@@ -58,11 +58,11 @@ class KvmProofTest {
         String slow = "true false the probe's guest timed out after 5000 ms\ntimed-out";
         assertEquals(
                 new KvmSupport(true, true, ""),
-                KvmProof.runPatiently(List.of("sh", "-c", script, folder + "/slow", slow), folder, 60));
+                KvmProof.runPatiently(List.of("sh", "-c", script, directory + "/slow", slow), directory, 60));
         assertEquals(
                 new KvmSupport(true, false, "no cmpxchg16b"),
                 KvmProof.runPatiently(
-                        List.of("sh", "-c", script, folder + "/unfit", "true false no cmpxchg16b"), folder, 60));
+                        List.of("sh", "-c", script, directory + "/unfit", "true false no cmpxchg16b"), directory, 60));
     }
 
     @Test

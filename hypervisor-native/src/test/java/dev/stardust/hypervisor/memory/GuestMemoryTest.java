@@ -51,8 +51,8 @@ class GuestMemoryTest {
     }
 
     @Test
-    void memoryMappedFromFileIsCopyOnWrite(@TempDir Path folder) throws IOException {
-        Path file = folder.resolve("left");
+    void memoryMappedFromFileIsCopyOnWrite(@TempDir Path directory) throws IOException {
+        Path file = directory.resolve("left");
         try (RandomAccessFile left = new RandomAccessFile(file.toFile(), "rw")) {
             left.setLength(16 * MIB);
             left.seek(4 * MIB);
@@ -160,10 +160,10 @@ class GuestMemoryTest {
     }
 
     @Test
-    void baseIsNotChangedByItsClones(@TempDir Path folder) throws Exception {
+    void baseIsNotChangedByItsClones(@TempDir Path directory) throws Exception {
         byte[] content = new byte[8192];
         content[5] = 42;
-        Path base = Files.write(folder.resolve("base.mem"), content);
+        Path base = Files.write(directory.resolve("base.mem"), content);
         try (GuestMemory one = GuestMemory.fromBase(base, MemoryLayout.of(8192));
                 GuestMemory two = GuestMemory.fromBase(base, MemoryLayout.of(8192))) {
             one.putU8(5, 1);
@@ -173,8 +173,8 @@ class GuestMemoryTest {
     }
 
     @Test
-    void baseOfAnotherSizeIsRefused(@TempDir Path folder) throws Exception {
-        Path base = Files.write(folder.resolve("base.mem"), new byte[4096]);
+    void baseOfAnotherSizeIsRefused(@TempDir Path directory) throws Exception {
+        Path base = Files.write(directory.resolve("base.mem"), new byte[4096]);
         IOException e = assertThrows(IOException.class, () -> GuestMemory.fromBase(base, MemoryLayout.of(8192)));
         assertTrue(e.getMessage().contains("has 4096 bytes, but the VM has 8192"), e.getMessage());
     }

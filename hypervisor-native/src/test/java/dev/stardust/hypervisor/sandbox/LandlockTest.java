@@ -53,13 +53,13 @@ class LandlockTest {
     }
 
     @BeforeEach
-    void makeFolders() throws IOException {
+    void makeDirectories() throws IOException {
         assumeLandlock(1);
         readable = Files.createDirectory(dir.resolve("readable"));
         writable = Files.createDirectory(dir.resolve("writable"));
         outside = Files.createDirectory(dir.resolve("outside"));
-        for (Path folder : List.of(readable, writable, outside)) {
-            Files.writeString(folder.resolve("file"), "text");
+        for (Path directory : List.of(readable, writable, outside)) {
+            Files.writeString(directory.resolve("file"), "text");
         }
     }
 

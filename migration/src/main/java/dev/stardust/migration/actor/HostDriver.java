@@ -2,19 +2,19 @@ package dev.stardust.migration.actor;
 
 import dev.stardust.cluster.background.BlockingTasks;
 import dev.stardust.migration.core.Attempt;
-import dev.stardust.migration.core.RoundSoFar;
+import dev.stardust.migration.core.RoundProgress;
 import dev.stardust.migration.core.WorkerCommand;
 import dev.stardust.migration.core.WorkerResult;
 import dev.stardust.migration.postcopy.PostCopies;
-import dev.stardust.vm.actor.HostActor;
-import dev.stardust.vm.actor.MigrationReport;
-import dev.stardust.vm.actor.MovingVolumes;
-import dev.stardust.vm.actor.VmHost;
-import dev.stardust.vm.actor.move.MovingDisks;
-import dev.stardust.vm.catalog.Json;
-import dev.stardust.vm.catalog.Mirrors;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.worker.Workers;
+import dev.stardust.vm.host.HostActor;
+import dev.stardust.vm.host.MigrationReport;
+import dev.stardust.vm.host.move.MovingDisks;
+import dev.stardust.vm.host.service.MovingVolumes;
+import dev.stardust.vm.host.service.VmHost;
+import dev.stardust.vm.state.Json;
+import dev.stardust.vm.state.Mirrors;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.worker.client.Workers;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Optional;
@@ -107,11 +107,11 @@ public final class HostDriver implements WorkerDriver {
     }
 
     @Override
-    public UnaryOperator<RoundSoFar> followCopies(Attempt attempt, String spec, int mibPerSecond) {
+    public UnaryOperator<RoundProgress> followCopies(Attempt attempt, String spec, int mibPerSecond) {
         List<String> names = Mirrors.namesOf(Json.read(spec, ResolvedSpec.class));
         return copies.disks
                 .map(disks -> disks.followCopies(names, attempt.id(), attempt.target(), mibPerSecond))
-                .<UnaryOperator<RoundSoFar>>map(sent -> round -> round.plus(sent.doneBlocks(), sent.totalBlocks()))
+                .<UnaryOperator<RoundProgress>>map(sent -> round -> round.plus(sent.doneBlocks(), sent.totalBlocks()))
                 .orElseGet(UnaryOperator::identity);
     }
 
@@ -121,7 +121,7 @@ public final class HostDriver implements WorkerDriver {
     }
 
     @Override
-    public CompletionStage<RoundSoFar> soFar(Attempt attempt) {
+    public CompletionStage<RoundProgress> soFar(Attempt attempt) {
         return caught(() -> source.soFar(attempt));
     }
 
@@ -136,7 +136,7 @@ public final class HostDriver implements WorkerDriver {
     }
 
     @Override
-    public RoundSoFar prepared(String attempt) {
+    public RoundProgress prepared(String attempt) {
         return target.prepared(attempt);
     }
 

@@ -5,16 +5,16 @@ import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.volume.DeltaVolume;
 import dev.stardust.chunk.volume.DiskChunks;
 import dev.stardust.migration.core.Attempt;
-import dev.stardust.migration.core.RoundSoFar;
+import dev.stardust.migration.core.RoundProgress;
 import dev.stardust.migration.worker.MigrationOps;
-import dev.stardust.vm.actor.move.ChunkFetch;
-import dev.stardust.vm.actor.move.DiskName;
-import dev.stardust.vm.actor.move.MovingDisks;
-import dev.stardust.vm.catalog.Json;
-import dev.stardust.vm.catalog.Mirrors;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.mirror.host.CopyTransfer;
+import dev.stardust.vm.host.move.ChunkFetch;
+import dev.stardust.vm.host.move.DiskName;
+import dev.stardust.vm.host.move.MovingDisks;
 import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.state.Json;
+import dev.stardust.vm.state.Mirrors;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.storage.mirror.CopyTransfer;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
@@ -58,8 +58,8 @@ final class IncomingDisks {
     }
 
     /** Counts the chunks like the blocks of a first round. */
-    RoundSoFar soFar() {
-        return new RoundSoFar(
+    RoundProgress soFar() {
+        return new RoundProgress(
                         1,
                         fetch.doneBytes() / DeltaVolume.BLOCK_BYTES,
                         fetch.totalBytes() / DeltaVolume.BLOCK_BYTES,

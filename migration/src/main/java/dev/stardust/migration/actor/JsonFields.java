@@ -1,7 +1,7 @@
 package dev.stardust.migration.actor;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.stardust.vm.catalog.Json;
+import dev.stardust.vm.state.Json;
 import java.util.Map;
 
 /** Adds fields to the text of an offer or a session, and keeps the fields that this version does not know. */

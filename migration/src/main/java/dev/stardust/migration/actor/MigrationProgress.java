@@ -2,7 +2,7 @@ package dev.stardust.migration.actor;
 
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.migration.core.MigrationPhase;
-import dev.stardust.migration.core.RoundSoFar;
+import dev.stardust.migration.core.RoundProgress;
 import dev.stardust.migration.core.RoundStats;
 import java.util.List;
 
@@ -33,7 +33,7 @@ public record MigrationProgress(
         long pausedUs,
         long estimateMs,
         int slowedPercent,
-        RoundSoFar going,
+        RoundProgress going,
         RoundStats postCopy)
         implements ClusterMessage {
     /** The response of a host that does not know the migration. */
@@ -56,7 +56,7 @@ public record MigrationProgress(
             long pausedUs,
             long estimateMs,
             int slowedPercent,
-            RoundSoFar going) {
+            RoundProgress going) {
         this(known, phase, detail, outcome, rounds, last, totalMs, pausedUs, estimateMs, slowedPercent, going, null);
     }
 
@@ -74,7 +74,7 @@ public record MigrationProgress(
     }
 
     /** Returns the response of a target that is fetching chunks. */
-    static MigrationProgress ofTarget(RoundSoFar fetched) {
+    static MigrationProgress ofTarget(RoundProgress fetched) {
         return new MigrationProgress(
                 true, MigrationPhase.PREPARING.name(), "", "", List.of(), false, 0, 0, 0, 0, fetched, null);
     }

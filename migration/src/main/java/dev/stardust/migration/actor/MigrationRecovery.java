@@ -1,6 +1,6 @@
 package dev.stardust.migration.actor;
 
-import dev.stardust.cluster.registry.Entry;
+import dev.stardust.cluster.kv.Entry;
 import dev.stardust.migration.core.Attempt;
 import dev.stardust.migration.core.MachineReport;
 import dev.stardust.migration.core.MigrationLimits;
@@ -37,7 +37,7 @@ final class MigrationRecovery {
     /** Inspects the VMs that are not {@code migrating}, and sends a {@link Migrations.Found} for each. */
     void scan(Set<String> migrating) {
         Set<String> vms = new HashSet<>(localVms.get());
-        for (Entry entry : host.registry().now().under("migrations/")) {
+        for (Entry entry : host.kvStore().now().under("migrations/")) {
             String vm = entry.key().substring("migrations/".length());
             if (record(vm)
                     .filter(r -> r.state() == MigrationRecord.State.OPEN
@@ -75,7 +75,7 @@ final class MigrationRecovery {
 
     private Optional<MigrationRecord> record(String vm) {
         try {
-            return host.registry().now().get(MigrationRecord.key(vm)).map(e -> MigrationRecord.parse(vm, e.value()));
+            return host.kvStore().now().get(MigrationRecord.key(vm)).map(e -> MigrationRecord.parse(vm, e.value()));
         } catch (IllegalArgumentException e) {
             LOG.warn("cannot parse a migration record in the cluster state", e);
             return Optional.empty();

@@ -1,10 +1,10 @@
 package dev.stardust.migration.actor;
 
+import dev.stardust.cluster.kv.Compare;
+import dev.stardust.cluster.kv.KvState;
+import dev.stardust.cluster.kv.KvStore;
+import dev.stardust.cluster.kv.Txn;
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.cluster.registry.Compare;
-import dev.stardust.cluster.registry.Registry;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.cluster.registry.Txn;
 import dev.stardust.migration.actor.Migrations.Command;
 import dev.stardust.migration.actor.Migrations.GetIndex;
 import dev.stardust.migration.actor.Migrations.GetProgress;
@@ -13,14 +13,14 @@ import dev.stardust.migration.core.Attempt;
 import dev.stardust.migration.core.Effect;
 import dev.stardust.migration.core.Event;
 import dev.stardust.migration.core.MigrationCore;
+import dev.stardust.migration.core.MigrationOptions;
 import dev.stardust.migration.core.MigrationPhase;
-import dev.stardust.migration.core.RoundSoFar;
-import dev.stardust.migration.core.Terms;
+import dev.stardust.migration.core.RoundProgress;
 import dev.stardust.migration.core.WorkerCommand;
 import dev.stardust.migration.core.WorkerResult;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.VolumeEntry;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.Map;
@@ -58,7 +58,7 @@ final class MigrationRun {
      */
     record Host(
             String id,
-            Registry registry,
+            KvStore kvStore,
             WorkerDriver worker,
             Function<String, ActorRef<Command>> peers,
             ProgressTracker progress,
@@ -67,7 +67,7 @@ final class MigrationRun {
             Scheduler scheduler) {}
 
     private final Host host;
-    private final Registry registry;
+    private final KvStore kvStore;
     private final WorkerDriver worker;
     private final ProgressTracker progress;
     private final MigrationCore core;
@@ -77,7 +77,7 @@ final class MigrationRun {
     private final Set<Object> timers = new HashSet<>();
 
     private int mibPerSecond;
-    private UnaryOperator<RoundSoFar> withCopies = UnaryOperator.identity();
+    private UnaryOperator<RoundProgress> withCopies = UnaryOperator.identity();
     private boolean hasTimeout;
     private boolean finished;
 
@@ -86,7 +86,7 @@ final class MigrationRun {
 
     MigrationRun(Host host, MigrationCore core, String vm, String attempt, boolean source) {
         this.host = host;
-        registry = host.registry();
+        kvStore = host.kvStore();
         worker = host.worker();
         progress = host.progress();
         this.core = core;
@@ -118,11 +118,11 @@ final class MigrationRun {
     }
 
     /** Applies the options of a migration that this process has started, and starts to poll its progress. */
-    void supervise(Attempt started, String spec, Terms terms) {
+    void supervise(Attempt started, String spec, MigrationOptions terms) {
         mibPerSecond = terms.mibPerSecond();
         withCopies = worker.followCopies(started, spec, terms.mibPerSecond());
         hasTimeout = terms.timeoutS() > 0;
-        target = Picture.of(registry.now()).hostName(started.target());
+        target = ClusterState.of(kvStore.now()).hostName(started.target());
         host.timers()
                 .startTimerWithFixedDelay(
                         timer(PROGRESS_TIMER), new Migrations.PollProgress(this, started), PROGRESS_POLL_INTERVAL);
@@ -163,17 +163,17 @@ final class MigrationRun {
         if (preparing && !worker.hasOfferedMachine(vm)) {
             later(new Event.Cancel(SourceDriver.CHANGED));
         }
-        CompletionStage<RoundSoFar> soFar = preparing ? preparedByTarget(polled) : worker.soFar(polled);
+        CompletionStage<RoundProgress> soFar = preparing ? preparedByTarget(polled) : worker.soFar(polled);
         soFar.thenAccept(round -> host.actor().tell(new Migrations.ProgressPolled(polled, round)));
     }
 
-    private CompletionStage<RoundSoFar> preparedByTarget(Attempt polled) {
+    private CompletionStage<RoundProgress> preparedByTarget(Attempt polled) {
         return AskPattern.<Command, MigrationProgress>ask(
                         host.peers().apply(polled.target()),
                         replyTo -> new GetProgress(polled.id(), replyTo),
                         PEER_TIMEOUT,
                         host.scheduler())
-                .thenApply(response -> Objects.requireNonNullElse(response.going(), RoundSoFar.NONE))
+                .thenApply(response -> Objects.requireNonNullElse(response.going(), RoundProgress.NONE))
                 .thenApply(withCopies);
     }
 
@@ -187,8 +187,8 @@ final class MigrationRun {
     /** Notifies a source that is committing if its target can no longer be running the guest. */
     void checkTargetAlive() {
         if (source && core.phase() == MigrationPhase.COMMITTING) {
-            registry.current().thenAccept(state -> {
-                if (!Picture.of(state).mayRunAhead(vm)) {
+            kvStore.current().thenAccept(state -> {
+                if (!ClusterState.of(state).mayRunAhead(vm)) {
                     later(new Event.TargetEnded());
                 }
             });
@@ -197,16 +197,16 @@ final class MigrationRun {
 
     private void apply(Effect effect) {
         if (effect instanceof Effect.CommitTxn e) {
-            registry.commit(ofThisProcess(VolumeEntry.along(e.txn(), vm, registry.now())))
+            kvStore.commit(ofThisProcess(VolumeEntry.along(e.txn(), vm, kvStore.now())))
                     .whenComplete((result, failure) -> later(
                             failure == null
                                     ? new Event.TxnDone(e.txn().requestId(), result.applied(), result.revision())
                                     : new Event.TxnUnknown(e.txn().requestId())));
-        } else if (effect instanceof Effect.ReadRegistry e) {
+        } else if (effect instanceof Effect.ReadState e) {
             read(e).whenComplete((state, failure) -> later(
                     failure == null
-                            ? new Event.RegistryRead(e.readId(), state.get(e.key()))
-                            : new Event.RegistryReadFailed(e.readId())));
+                            ? new Event.StateRead(e.readId(), state.get(e.key()))
+                            : new Event.StateReadFailed(e.readId())));
         } else if (effect instanceof Effect.Tell e) {
             host.peers().apply(e.host()).tell(PeerWire.of(e.message()));
         } else if (effect instanceof Effect.Worker e) {
@@ -232,7 +232,7 @@ final class MigrationRun {
      * could take back a guest that its successor runs.
      */
     private Txn ofThisProcess(Txn txn) {
-        return registry.now()
+        return kvStore.now()
                 .get(Kind.HOSTS.key(host.id()))
                 .map(entered -> new Txn(
                         txn.requestId() + "@" + entered.modRevision(),
@@ -245,8 +245,8 @@ final class MigrationRun {
                 .orElse(txn);
     }
 
-    private CompletionStage<RegistryState> read(Effect.ReadRegistry read) {
-        return read.glance() ? CompletableFuture.completedStage(registry.now()) : registry.current();
+    private CompletionStage<KvState> read(Effect.ReadState read) {
+        return read.glance() ? CompletableFuture.completedStage(kvStore.now()) : kvStore.current();
     }
 
     private void command(WorkerCommand command) {

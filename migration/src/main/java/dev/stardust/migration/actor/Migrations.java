@@ -1,22 +1,22 @@
 package dev.stardust.migration.actor;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
+import dev.stardust.cluster.kv.KvStore;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.registry.Registry;
 import dev.stardust.migration.core.Attempt;
 import dev.stardust.migration.core.Event;
 import dev.stardust.migration.core.MachineReport;
 import dev.stardust.migration.core.MigrationCore;
 import dev.stardust.migration.core.MigrationLimits;
+import dev.stardust.migration.core.MigrationOptions;
 import dev.stardust.migration.core.MigrationRouting;
 import dev.stardust.migration.core.MigrationSourceCore;
 import dev.stardust.migration.core.MigrationTargetCore;
 import dev.stardust.migration.core.PeerMessage;
-import dev.stardust.migration.core.RoundSoFar;
-import dev.stardust.migration.core.Terms;
+import dev.stardust.migration.core.RoundProgress;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
@@ -48,25 +48,25 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
      *
      * @param spec the VM spec from which the target creates its machine
      */
-    public record Migrate(Attempt attempt, String spec, Terms terms, ActorRef<Answer> replyTo)
+    public record Migrate(Attempt attempt, String spec, MigrationOptions terms, ActorRef<Response> replyTo)
             implements Command, ClusterMessage {
         public Migrate {
-            terms = Objects.requireNonNullElse(terms, Terms.USUAL);
+            terms = Objects.requireNonNullElse(terms, MigrationOptions.USUAL);
         }
     }
 
     /** Cancels an outgoing migration, unless it is too late. */
-    public record Cancel(String vm, ActorRef<Answer> replyTo) implements Command, ClusterMessage {}
+    public record Cancel(String vm, ActorRef<Response> replyTo) implements Command, ClusterMessage {}
 
     /**
      * The response to {@link Migrate} or {@link Cancel}. {@code code} is null if the request was accepted.
      *
      * @param noMigration whether a cancellation found nothing to cancel
      */
-    public record Answer(
+    public record Response(
             ErrorCode code, String message, @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean noMigration)
             implements ClusterMessage {
-        public Answer(ErrorCode code, String message) {
+        public Response(ErrorCode code, String message) {
             this(code, message, false);
         }
     }
@@ -102,7 +102,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
     /** A timer tick to poll a worker for the progress of the current round. */
     record PollProgress(MigrationRun run, Attempt attempt) implements Command {}
 
-    record ProgressPolled(Attempt attempt, RoundSoFar round) implements Command {}
+    record ProgressPolled(Attempt attempt, RoundProgress round) implements Command {}
 
     record Found(String vm, MachineReport report) implements Command {}
 
@@ -117,7 +117,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
             ActorContext<Command> context,
             TimerScheduler<Command> timers,
             String self,
-            Registry registry,
+            KvStore kvStore,
             WorkerDriver worker,
             Function<String, ActorRef<Command>> peers,
             Supplier<Set<String>> localVms,
@@ -129,7 +129,7 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         this.limits = limits;
         host = new MigrationRun.Host(
                 self,
-                registry,
+                kvStore,
                 worker,
                 peers,
                 progress,
@@ -150,13 +150,13 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
      */
     public static Behavior<Command> create(
             String self,
-            Registry registry,
+            KvStore kvStore,
             WorkerDriver worker,
             Function<String, ActorRef<Command>> peers,
             Supplier<Set<String>> localVms,
             MigrationLimits limits) {
         return Behaviors.setup(context -> Behaviors.withTimers(
-                timers -> new Migrations(context, timers, self, registry, worker, peers, localVms, limits)));
+                timers -> new Migrations(context, timers, self, kvStore, worker, peers, localVms, limits)));
     }
 
     @Override
@@ -193,26 +193,26 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         Attempt attempt = m.order().attempt();
         if (m.failure() != null) {
             ErrorCode code = Causes.of(m.failure()) instanceof ClusterException e ? e.code() : ErrorCode.INTERNAL;
-            m.order().replyTo().tell(new Answer(code, Causes.text(m.failure())));
+            m.order().replyTo().tell(new Response(code, Causes.text(m.failure())));
             return this;
         }
         if (runs.containsKey(attempt.vm())) {
             m.order().replyTo().tell(alreadyMigrating(attempt.vm()));
             return this;
         }
-        Terms terms = m.order().terms();
+        MigrationOptions terms = m.order().terms();
         if (terms.postCopy() && OfferFields.in(m.spec()).diskChunks() == null) {
             m.order()
                     .replyTo()
                     .tell(
-                            new Answer(
+                            new Response(
                                     ErrorCode.REFUSED,
                                     "cannot migrate VM " + attempt.vm()
                                             + " by post-copy: its worker did not list the chunks of its disks. Try again, or omit --post-copy"));
             return this;
         }
         progress.open(attempt.id(), latestOf(attempt.vm(), attempt.epoch()));
-        m.order().replyTo().tell(new Answer(null, ""));
+        m.order().replyTo().tell(new Response(null, ""));
         MigrationLimits own = terms.over(limits);
         if (SuspendedOffer.in(m.spec()).isPaused()) {
             own = own.withoutDowntimeLimit(); // Throttling would resume the guest.
@@ -231,10 +231,10 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
                     ? notMigrating(m.vm())
                     : "too late to cancel the migration: VM " + m.vm()
                             + " has already moved. After --post-copy, it needs its previous host for as long as 'stardust ps' shows an operation";
-            m.replyTo().tell(new Answer(ErrorCode.CONFLICT, why, run == null));
+            m.replyTo().tell(new Response(ErrorCode.CONFLICT, why, run == null));
             return this;
         }
-        m.replyTo().tell(new Answer(null, ""));
+        m.replyTo().tell(new Response(null, ""));
         return feed(run, MigrationRun.CANCEL);
     }
 
@@ -243,13 +243,13 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         return "VM " + vm + " is not being migrated";
     }
 
-    private static Answer alreadyMigrating(String vm) {
-        return new Answer(
+    private static Response alreadyMigrating(String vm) {
+        return new Response(
                 ErrorCode.CONFLICT, "VM " + vm + " is already being migrated: wait for that migration to finish");
     }
 
     private Behavior<Command> onGetProgress(GetProgress m) {
-        RoundSoFar prepared = worker.prepared(m.attempt());
+        RoundProgress prepared = worker.prepared(m.attempt());
         m.replyTo().tell(prepared == null ? progress.read(m.attempt()) : MigrationProgress.ofTarget(prepared));
         return this;
     }
@@ -259,7 +259,8 @@ public final class Migrations extends AbstractBehavior<Migrations.Command> {
         MigrationRun run = runs.get(m.attempt().vm());
         worker.servePages(m.attempt(), m.progress().session(), run == null ? 0 : run.mibPerSecond())
                 .whenComplete((has, failure) -> m.replyTo()
-                        .tell(new Answer(failure != null ? ErrorCode.CONFLICT : has ? null : ErrorCode.NOT_FOUND, "")));
+                        .tell(new Response(
+                                failure != null ? ErrorCode.CONFLICT : has ? null : ErrorCode.NOT_FOUND, "")));
         return this;
     }
 

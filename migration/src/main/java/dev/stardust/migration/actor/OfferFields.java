@@ -2,9 +2,9 @@ package dev.stardust.migration.actor;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.volume.DiskChunks;
-import dev.stardust.migration.core.Terms;
+import dev.stardust.migration.core.MigrationOptions;
 import dev.stardust.migration.worker.MigrationOps;
-import dev.stardust.vm.catalog.Json;
+import dev.stardust.vm.state.Json;
 import java.util.Map;
 
 /**
@@ -24,7 +24,7 @@ record OfferFields(Map<Integer, DiskChunks> diskChunks, int mibPerSecond, boolea
     }
 
     /** A guest that is paused or was asleep needs no post-copy. */
-    static String withTerms(String offer, Terms terms) {
+    static String withTerms(String offer, MigrationOptions terms) {
         boolean postCopy = terms.postCopy() && SuspendedOffer.in(offer).suspended() == null;
         return JsonFields.with(offer, Map.of("mibPerSecond", terms.mibPerSecond(), "postCopy", postCopy));
     }

@@ -3,7 +3,7 @@ package dev.stardust.migration.actor;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.migration.page.KeyedHasher;
 import dev.stardust.migration.page.KnownPages;
-import dev.stardust.vm.actor.LeftMemories;
+import dev.stardust.vm.host.service.MigrationCache;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -110,7 +110,7 @@ final class OfferedIndexes {
             String oldest = byVm.keySet().iterator().next();
             remove(oldest, byVm.get(oldest));
         }
-        Background.shared().after("page-indexes", LeftMemories.LIFE.toMillis(), () -> remove(vm, made));
+        Background.shared().after("page-indexes", MigrationCache.LIFE.toMillis(), () -> remove(vm, made));
         return made.index();
     }
 

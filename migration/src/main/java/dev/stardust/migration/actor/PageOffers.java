@@ -5,11 +5,11 @@ import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.migration.actor.OfferedIndexes.Index;
 import dev.stardust.migration.worker.MigrationOps;
-import dev.stardust.vm.actor.LeftMemories;
-import dev.stardust.vm.catalog.Json;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.worker.FileTree;
-import dev.stardust.vm.worker.RemoteMachine;
+import dev.stardust.vm.host.service.MigrationCache;
+import dev.stardust.vm.platform.FileTree;
+import dev.stardust.vm.state.Json;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.worker.client.RemoteMachine;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -34,7 +34,7 @@ import org.slf4j.LoggerFactory;
  * <p>The files are kept in the worker's private directory. Otherwise the VM's QEMU could request the pages of other
  * VMs.
  */
-public record PageOffers(LeftMemories left, Executor blocking) {
+public record PageOffers(MigrationCache left, Executor blocking) {
     private static final Logger LOG = LoggerFactory.getLogger(PageOffers.class);
     private static final Duration QUICK = Duration.ofSeconds(15);
 
@@ -56,9 +56,9 @@ public record PageOffers(LeftMemories left, Executor blocking) {
     /**
      * The target's files of reusable pages, and their index.
      *
-     * @param folder the directory that holds those of the files that are links
+     * @param directory the directory that holds those of the files that are links
      */
-    record Offer(Path folder, List<Path> files, Index index, boolean inPlace) {}
+    record Offer(Path directory, List<Path> files, Index index, boolean inPlace) {}
 
     /**
      * Target: finds the files that probably hold pages of an incoming VM. This may take longer than creating its
@@ -67,12 +67,12 @@ public record PageOffers(LeftMemories left, Executor blocking) {
      * @param mayMap whether the machine may map such a file as its RAM
      */
     CompletionStage<Offer> gather(ResolvedSpec vm, OfferedIndexes indexes, boolean mayMap) {
-        Path folder = left.desk(vm);
+        Path directory = left.desk(vm);
         return left.borrowFor(vm)
                 .toCompletableFuture()
                 .completeOnTimeout(null, timeoutS(vm), TimeUnit.SECONDS)
-                .thenCompose(borrowed ->
-                        withTimeout(vm.name(), timeoutS(vm), folder, NONE, () -> offer(vm, folder, indexes, mayMap)));
+                .thenCompose(borrowed -> withTimeout(
+                        vm.name(), timeoutS(vm), directory, NONE, () -> offer(vm, directory, indexes, mayMap)));
     }
 
     /** Target: opens a stream that may refer to pages of these files, and returns its session with the index added. */
@@ -81,19 +81,19 @@ public record PageOffers(LeftMemories left, Executor blocking) {
         if (offer.index() == null) {
             return open.apply(List.of(), false);
         }
-        Path folder = folder(machine);
-        return withTimeout(machine.name(), TIMEOUT_S, folder, List.<String>of(), () -> moved(offer, folder))
+        Path directory = directory(machine);
+        return withTimeout(machine.name(), TIMEOUT_S, directory, List.<String>of(), () -> moved(offer, directory))
                 .thenCompose(files -> open.apply(files, offer.inPlace())
                         .thenApply(session -> files.isEmpty()
                                 ? session
                                 : JsonFields.with(session, Map.of(IN_PLACE, offer.inPlace(), INDEX, offer.index()))))
-                .whenCompleteAsync((session, failure) -> delete(folder), blocking);
+                .whenCompleteAsync((session, failure) -> delete(directory), blocking);
     }
 
-    private static List<String> moved(Offer offer, Path folder) throws IOException {
-        Files.move(offer.folder(), folder, StandardCopyOption.ATOMIC_MOVE);
+    private static List<String> moved(Offer offer, Path directory) throws IOException {
+        Files.move(offer.directory(), directory, StandardCopyOption.ATOMIC_MOVE);
         return offer.files().stream()
-                .map(file -> file.startsWith(offer.folder()) ? folder.resolve(file.getFileName()) : file)
+                .map(file -> file.startsWith(offer.directory()) ? directory.resolve(file.getFileName()) : file)
                 .map(Path::toString)
                 .toList();
     }
@@ -101,22 +101,22 @@ public record PageOffers(LeftMemories left, Executor blocking) {
     /** Releases an unused offer. */
     void forget(Offer offer) {
         if (offer.index() != null) {
-            blocking.execute(() -> delete(offer.folder()));
+            blocking.execute(() -> delete(offer.directory()));
         }
     }
 
-    private static Path folder(RemoteMachine machine) {
-        return machine.workerFolder().resolve("known-" + UUID.randomUUID());
+    private static Path directory(RemoteMachine machine) {
+        return machine.workerDirectory().resolve("known-" + UUID.randomUUID());
     }
 
-    private Offer offer(ResolvedSpec vm, Path folder, OfferedIndexes indexes, boolean mayMap) throws IOException {
-        List<Path> files = left.like(vm, Files.createDirectories(folder));
+    private Offer offer(ResolvedSpec vm, Path directory, OfferedIndexes indexes, boolean mayMap) throws IOException {
+        List<Path> files = left.like(vm, Files.createDirectories(directory));
         Index index = files.isEmpty() ? null : indexes.of(vm.name(), pages(vm), files);
         if (index == null || index.bytes() == 0) {
-            delete(folder);
+            delete(directory);
             return NONE;
         }
-        return new Offer(folder, files, index, mayMap && left.giveAsRam(vm, files));
+        return new Offer(directory, files, index, mayMap && left.giveAsRam(vm, files));
     }
 
     /**
@@ -152,24 +152,24 @@ public record PageOffers(LeftMemories left, Executor blocking) {
         if (!told.has(INDEX)) {
             return started;
         }
-        Path folder = folder(machine);
+        Path directory = directory(machine);
         return withTimeout(
                         machine.name(),
                         timeoutS(vm),
-                        folder,
+                        directory,
                         null,
                         () -> fetch(
                                 told,
                                 target,
                                 pages(vm),
-                                Files.createDirectory(folder).resolve("index")))
+                                Files.createDirectory(directory).resolve("index")))
                 .thenCompose(known -> started.thenCompose(done -> known == null
                         ? CompletableFuture.completedStage(null)
                         : machine.request(MigrationOps.SEND_KNOWN, known, QUICK).exceptionally(failure -> {
                             logNoReuse(machine.name(), failure);
                             return null;
                         })))
-                .whenCompleteAsync((done, failure) -> delete(folder), blocking);
+                .whenCompleteAsync((done, failure) -> delete(directory), blocking);
     }
 
     private static MigrationOps.Known fetch(JsonNode session, IndexSource target, long guestPages, Path index)
@@ -192,7 +192,7 @@ public record PageOffers(LeftMemories left, Executor blocking) {
         T get() throws IOException;
     }
 
-    private <T> CompletionStage<T> withTimeout(String vm, long timeoutS, Path folder, T otherwise, Work<T> work) {
+    private <T> CompletionStage<T> withTimeout(String vm, long timeoutS, Path directory, T otherwise, Work<T> work) {
         CompletableFuture<T> working = CompletableFuture.supplyAsync(
                 () -> {
                     try {
@@ -204,7 +204,7 @@ public record PageOffers(LeftMemories left, Executor blocking) {
                 blocking);
         return working.copy().orTimeout(timeoutS, TimeUnit.SECONDS).exceptionally(failure -> {
             logNoReuse(vm, failure);
-            var unused = working.whenCompleteAsync((late, failed) -> delete(folder), blocking);
+            var unused = working.whenCompleteAsync((late, failed) -> delete(directory), blocking);
             return otherwise;
         });
     }
@@ -216,11 +216,11 @@ public record PageOffers(LeftMemories left, Executor blocking) {
                 Causes.text(why));
     }
 
-    private static void delete(Path folder) {
+    private static void delete(Path directory) {
         try {
-            FileTree.delete(folder);
+            FileTree.delete(directory);
         } catch (IOException e) {
-            LOG.warn("cannot delete {}: {}", folder, e.getMessage());
+            LOG.warn("cannot delete {}: {}", directory, e.getMessage());
         }
     }
 }

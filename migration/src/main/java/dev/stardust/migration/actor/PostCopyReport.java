@@ -11,11 +11,11 @@ import org.apache.pekko.actor.typed.ActorRef;
  * From the target of a post-copy migration to the source's {@link Migrations} actor, at least once a second. The
  * response is NOT_FOUND if the source has lost the guest's memory.
  */
-public record PostCopyReport(Attempt attempt, PostCopy.Progress progress, ActorRef<Migrations.Answer> replyTo)
+public record PostCopyReport(Attempt attempt, PostCopy.Progress progress, ActorRef<Migrations.Response> replyTo)
         implements Migrations.Command, ClusterMessage {
     /** Returns the way in which a target sends its reports. */
     public static PostCopy.Source sentThrough(Hosts hosts) {
-        return (attempt, progress) -> hosts.<Migrations.Command, Migrations.Answer>ask(
+        return (attempt, progress) -> hosts.<Migrations.Command, Migrations.Response>ask(
                         attempt.source(),
                         Migrations.NAME,
                         PostCopy.REPORT_TIMEOUT,

@@ -5,7 +5,7 @@ import dev.stardust.migration.core.Convergence;
 import dev.stardust.migration.core.Effect;
 import dev.stardust.migration.core.MigrationPhase;
 import dev.stardust.migration.core.PeerMessage;
-import dev.stardust.migration.core.RoundSoFar;
+import dev.stardust.migration.core.RoundProgress;
 import dev.stardust.migration.core.RoundStats;
 import dev.stardust.migration.postcopy.PostCopy;
 import java.time.Duration;
@@ -30,7 +30,7 @@ final class ProgressTracker {
         private String outcome = "";
         private final List<RoundStats> rounds = new ArrayList<>();
         private boolean last;
-        private RoundSoFar going = RoundSoFar.NONE;
+        private RoundProgress going = RoundProgress.NONE;
         private long estimateMs;
         private int slowedPercent;
         private long pausedNs;
@@ -104,7 +104,7 @@ final class ProgressTracker {
         }
     }
 
-    void roundProgress(String attempt, RoundSoFar round) {
+    void roundProgress(String attempt, RoundProgress round) {
         AttemptProgress page = pages.get(attempt);
         if (page != null) {
             if (round.round() != page.going.round() || round.done() != page.going.done()) {
@@ -183,8 +183,8 @@ final class ProgressTracker {
         PostCopy.Progress rest = page.postCopy;
         long restUs = ((page.endedNs != 0 ? page.endedNs : nowNs) - endNs) / 1_000;
         int next = page.rounds.size() + 1;
-        RoundSoFar going =
-                rest == null ? page.going : new RoundSoFar(next, rest.donePages(), rest.totalPages(), restUs);
+        RoundProgress going =
+                rest == null ? page.going : new RoundProgress(next, rest.donePages(), rest.totalPages(), restUs);
         return new MigrationProgress(
                 true,
                 page.phase.name(),

@@ -1,7 +1,7 @@
 package dev.stardust.migration.actor;
 
 import dev.stardust.cluster.retry.RetryPolicy;
-import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.host.VmReply;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;

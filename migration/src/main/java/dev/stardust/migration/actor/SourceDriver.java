@@ -6,19 +6,19 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.migration.core.Attempt;
-import dev.stardust.migration.core.RoundSoFar;
+import dev.stardust.migration.core.RoundProgress;
 import dev.stardust.migration.core.RoundStats;
 import dev.stardust.migration.core.WorkerCommand;
 import dev.stardust.migration.core.WorkerResult;
 import dev.stardust.migration.worker.MigrationOps;
-import dev.stardust.vm.actor.MigrationTag;
-import dev.stardust.vm.actor.VmEvent;
-import dev.stardust.vm.actor.VmRecord;
-import dev.stardust.vm.actor.VmReply;
-import dev.stardust.vm.actor.VmState;
-import dev.stardust.vm.catalog.Json;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.worker.RemoteMachine;
+import dev.stardust.vm.host.MigrationTag;
+import dev.stardust.vm.host.VmEvent;
+import dev.stardust.vm.host.VmRecord;
+import dev.stardust.vm.host.VmReply;
+import dev.stardust.vm.host.VmState;
+import dev.stardust.vm.state.Json;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.worker.client.RemoteMachine;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
@@ -133,10 +133,10 @@ final class SourceDriver {
         return awaitingMemory.contains(attempt);
     }
 
-    CompletionStage<RoundSoFar> soFar(Attempt attempt) {
+    CompletionStage<RoundProgress> soFar(Attempt attempt) {
         return copies.machine(attempt)
                 .request(MigrationOps.SEND_PROGRESS, Map.of(), LocalVms.QUICK)
-                .thenApply(reply -> Json.read(reply.toString(), RoundSoFar.class));
+                .thenApply(reply -> Json.read(reply.toString(), RoundProgress.class));
     }
 
     CompletionStage<WorkerResult> startSend(WorkerCommand.StartSend command, IndexSource target) {

@@ -1,8 +1,8 @@
 package dev.stardust.migration.actor;
 
-import dev.stardust.vm.actor.VmRecord;
-import dev.stardust.vm.actor.VmState;
-import dev.stardust.vm.catalog.Json;
+import dev.stardust.vm.host.VmRecord;
+import dev.stardust.vm.host.VmState;
+import dev.stardust.vm.state.Json;
 
 /**
  * The field of a migration's offer, and of its session, for a VM that is not simply running. A paused VM stays paused

@@ -5,23 +5,23 @@ import dev.stardust.cluster.background.BlockingTasks;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.migration.core.Attempt;
-import dev.stardust.migration.core.RoundSoFar;
+import dev.stardust.migration.core.RoundProgress;
 import dev.stardust.migration.core.WorkerCommand;
 import dev.stardust.migration.core.WorkerResult;
 import dev.stardust.migration.postcopy.PostCopy;
 import dev.stardust.migration.worker.MigrationOps;
-import dev.stardust.vm.actor.BootId;
-import dev.stardust.vm.actor.HostActor;
-import dev.stardust.vm.actor.MigrationTag;
-import dev.stardust.vm.actor.VmEvent;
-import dev.stardust.vm.actor.VmRecord;
-import dev.stardust.vm.actor.VmState;
-import dev.stardust.vm.actor.lifecycle.PostCopyVms;
-import dev.stardust.vm.catalog.Json;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.start.PostCopyMemory;
-import dev.stardust.vm.worker.MachineInfo;
-import dev.stardust.vm.worker.RemoteMachine;
+import dev.stardust.vm.host.BootId;
+import dev.stardust.vm.host.HostActor;
+import dev.stardust.vm.host.MigrationTag;
+import dev.stardust.vm.host.VmEvent;
+import dev.stardust.vm.host.VmRecord;
+import dev.stardust.vm.host.VmState;
+import dev.stardust.vm.host.lifecycle.PostCopyVms;
+import dev.stardust.vm.machine.PostCopyMemory;
+import dev.stardust.vm.state.Json;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.worker.client.RemoteMachine;
+import dev.stardust.vm.worker.protocol.MachineInfo;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -52,7 +52,7 @@ final class TargetDriver {
         });
     }
 
-    RoundSoFar prepared(String attempt) {
+    RoundProgress prepared(String attempt) {
         return Optional.ofNullable(fetching.get(attempt))
                 .map(IncomingDisks::soFar)
                 .orElse(null);
@@ -242,7 +242,7 @@ final class TargetDriver {
     /** An incoming VM ignores status updates from its machine, so send the current status again. */
     private CompletionStage<Void> reportStatus(RemoteMachine machine) {
         return machine.status()
-                .thenAccept(status -> copies.host.tell(new HostActor.MachineTold(
+                .thenAccept(status -> copies.host.tell(new HostActor.MachineChanged(
                         new MachineInfo(machine.name(), machine.epoch(), "", status.phase(), status.reason()))));
     }
 

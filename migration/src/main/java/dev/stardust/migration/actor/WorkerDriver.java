@@ -1,7 +1,7 @@
 package dev.stardust.migration.actor;
 
 import dev.stardust.migration.core.Attempt;
-import dev.stardust.migration.core.RoundSoFar;
+import dev.stardust.migration.core.RoundProgress;
 import dev.stardust.migration.core.WorkerCommand;
 import dev.stardust.migration.core.WorkerResult;
 import java.util.concurrent.CompletableFuture;
@@ -42,7 +42,7 @@ public interface WorkerDriver {
      * Limits the bandwidth with which the target of an outgoing migration gets its standby copies. Returns a function that
      * adds their progress to the target's own.
      */
-    default UnaryOperator<RoundSoFar> followCopies(Attempt attempt, String spec, int mibPerSecond) {
+    default UnaryOperator<RoundProgress> followCopies(Attempt attempt, String spec, int mibPerSecond) {
         return UnaryOperator.identity();
     }
 
@@ -56,8 +56,8 @@ public interface WorkerDriver {
      * Returns the progress of an outgoing migration's current round. Fails if the worker has stopped
      * sending.
      */
-    default CompletionStage<RoundSoFar> soFar(Attempt attempt) {
-        return CompletableFuture.completedStage(RoundSoFar.NONE);
+    default CompletionStage<RoundProgress> soFar(Attempt attempt) {
+        return CompletableFuture.completedStage(RoundProgress.NONE);
     }
 
     /** Shows an outgoing migration's progress in its VM's status, and lets a kill cancel it. */
@@ -69,7 +69,7 @@ public interface WorkerDriver {
     }
 
     /** Returns how far the target of a migration has fetched the chunks of its disks; null if it is not doing so. */
-    default RoundSoFar prepared(String attempt) {
+    default RoundProgress prepared(String attempt) {
         return null;
     }
 

@@ -1,6 +1,6 @@
 package dev.stardust.migration.core;
 
-import dev.stardust.cluster.registry.Txn;
+import dev.stardust.cluster.kv.Txn;
 
 /**
  * An action that a migration state machine asks its host to perform. Effects are executed in order, and their results
@@ -11,12 +11,12 @@ public sealed interface Effect {
     record CommitTxn(Txn txn) implements Effect {}
 
     /**
-     * Reads one key of the cluster state. The result is {@link Event.RegistryRead} or {@link Event.RegistryReadFailed}.
+     * Reads one key of the cluster state. The result is {@link Event.StateRead} or {@link Event.StateReadFailed}.
      *
      * @param glance whether a possibly stale local read is enough, because a transaction checks it later; otherwise
      *     the read is linearizable
      */
-    record ReadRegistry(long readId, String key, boolean glance) implements Effect {}
+    record ReadState(long readId, String key, boolean glance) implements Effect {}
 
     /** Sends a message to the migration actor of another host. */
     record Tell(String host, PeerMessage message) implements Effect {}

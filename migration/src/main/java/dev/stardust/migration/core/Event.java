@@ -1,6 +1,6 @@
 package dev.stardust.migration.core;
 
-import dev.stardust.cluster.registry.Entry;
+import dev.stardust.cluster.kv.Entry;
 import java.util.Optional;
 
 /**
@@ -17,11 +17,11 @@ public sealed interface Event {
     /** The cluster state did not respond: the transaction may have applied, or may still apply. */
     record TxnUnknown(String requestId) implements Event {}
 
-    /** The result of {@link Effect.ReadRegistry}. */
-    record RegistryRead(long readId, Optional<Entry> entry) implements Event {}
+    /** The result of {@link Effect.ReadState}. */
+    record StateRead(long readId, Optional<Entry> entry) implements Event {}
 
     /** A read failed. */
-    record RegistryReadFailed(long readId) implements Event {}
+    record StateReadFailed(long readId) implements Event {}
 
     /** A message from the other host. */
     record Peer(PeerMessage message) implements Event {}

@@ -1,8 +1,8 @@
 package dev.stardust.migration.core;
 
-import dev.stardust.cluster.registry.Entry;
-import dev.stardust.cluster.registry.Txn;
-import dev.stardust.vm.catalog.Placement;
+import dev.stardust.cluster.kv.Entry;
+import dev.stardust.cluster.kv.Txn;
+import dev.stardust.vm.state.Placement;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
@@ -75,11 +75,11 @@ public abstract sealed class MigrationCore permits SourceCompletion, MigrationTa
             if (txn != null && txn.requestId().equals(e.requestId())) {
                 setTimer(TXN_TIMER, limits.retryMs());
             }
-        } else if (event instanceof Event.RegistryRead e) {
+        } else if (event instanceof Event.StateRead e) {
             if (readKey != null && e.readId() == readId) {
                 takeRead(e.entry());
             }
-        } else if (event instanceof Event.RegistryReadFailed e) {
+        } else if (event instanceof Event.StateReadFailed e) {
             if (readKey != null && e.readId() == readId) {
                 setTimer(READ_TIMER, limits.retryMs());
             }
@@ -119,7 +119,7 @@ public abstract sealed class MigrationCore permits SourceCompletion, MigrationTa
             }
             case READ_TIMER -> {
                 if (readKey != null) {
-                    emit(new Effect.ReadRegistry(readId, readKey, localRead));
+                    emit(new Effect.ReadState(readId, readKey, localRead));
                     setTimer(READ_TIMER, limits.commitTimeoutMs());
                 }
             }
@@ -216,7 +216,7 @@ public abstract sealed class MigrationCore permits SourceCompletion, MigrationTa
         readId++;
         readKey = key;
         localRead = atAGlance;
-        emit(new Effect.ReadRegistry(readId, key, localRead));
+        emit(new Effect.ReadState(readId, key, localRead));
         setTimer(READ_TIMER, limits.commitTimeoutMs());
     }
 

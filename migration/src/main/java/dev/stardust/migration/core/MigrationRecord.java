@@ -1,7 +1,7 @@
 package dev.stardust.migration.core;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.state.Kind;
 import java.util.Locale;
 
 /**

@@ -8,7 +8,7 @@ import dev.stardust.migration.core.WorkerCommand.ResumeSource;
 import dev.stardust.migration.core.WorkerCommand.Round;
 import dev.stardust.migration.core.WorkerCommand.StartSend;
 import dev.stardust.migration.core.WorkerCommand.Withdraw;
-import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.state.Placement;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;

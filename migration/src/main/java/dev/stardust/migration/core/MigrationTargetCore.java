@@ -7,7 +7,7 @@ import dev.stardust.migration.core.WorkerCommand.PrepareIncoming;
 import dev.stardust.migration.core.WorkerCommand.ReceiveAndHold;
 import dev.stardust.migration.core.WorkerCommand.ResumeTarget;
 import dev.stardust.migration.core.WorkerCommand.Withdraw;
-import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.state.Placement;
 import java.util.Optional;
 
 /**

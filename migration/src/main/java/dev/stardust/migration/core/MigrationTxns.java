@@ -1,9 +1,9 @@
 package dev.stardust.migration.core;
 
-import dev.stardust.cluster.registry.Compare;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.Txn;
-import dev.stardust.vm.catalog.Placement;
+import dev.stardust.cluster.kv.Compare;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.cluster.kv.Txn;
+import dev.stardust.vm.state.Placement;
 import java.util.List;
 import java.util.OptionalLong;
 

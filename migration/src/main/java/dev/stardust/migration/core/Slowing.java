@@ -1,8 +1,8 @@
 package dev.stardust.migration.core;
 
-import static dev.stardust.vm.process.ProcessKind.BOTH;
+import static dev.stardust.vm.platform.ProcessKind.BOTH;
 
-import dev.stardust.vm.process.RunsIn;
+import dev.stardust.vm.platform.RunsIn;
 
 /**
  * The throttling of a guest that dirties memory faster than a live migration can send it. QEMU calls this

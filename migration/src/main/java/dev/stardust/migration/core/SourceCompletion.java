@@ -3,7 +3,7 @@ package dev.stardust.migration.core;
 import dev.stardust.migration.core.Effect.Outcome;
 import dev.stardust.migration.core.WorkerCommand.DiscardSource;
 import dev.stardust.migration.core.WorkerCommand.ResumeSource;
-import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.state.Placement;
 import java.util.Optional;
 
 /**

@@ -14,7 +14,7 @@ import dev.stardust.cluster.stream.FrameHandler;
 import dev.stardust.cluster.stream.StreamReceiver;
 import dev.stardust.cluster.stream.StreamTransport;
 import dev.stardust.migration.actor.MigrationProgress;
-import dev.stardust.migration.core.RoundSoFar;
+import dev.stardust.migration.core.RoundProgress;
 import dev.stardust.migration.core.RoundStats;
 import dev.stardust.migration.disk.BlockFrames;
 import dev.stardust.migration.disk.BlockHashes;
@@ -24,9 +24,9 @@ import dev.stardust.migration.page.PageFrameException;
 import dev.stardust.migration.page.PageStreamTarget;
 import dev.stardust.migration.stream.SessionResources;
 import dev.stardust.migration.stream.StreamWriter;
-import dev.stardust.vm.actor.move.ChunkFetch;
-import dev.stardust.vm.actor.move.MovedData;
-import dev.stardust.vm.catalog.Json;
+import dev.stardust.vm.host.move.ChunkFetch;
+import dev.stardust.vm.host.move.MovedData;
+import dev.stardust.vm.state.Json;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.List;
@@ -67,7 +67,7 @@ final class IncomingMove extends MoveSide implements PageStreamTarget {
         OfflineMoves.Offer offer = Json.read(offerJson, OfflineMoves.Offer.class);
         validate(offer);
         offered = offer.parts();
-        copies = host.data().followCopies(move, host.catalog().now(), offer.mibPerSecond());
+        copies = host.data().followCopies(move, host.stateCache().now(), offer.mibPerSecond());
         host.data()
                 .requireSpace(
                         offered, Math.max(0, offer.copiedBlocks() - copies.receivedBytes() / DeltaVolume.BLOCK_BYTES));
@@ -90,10 +90,10 @@ final class IncomingMove extends MoveSide implements PageStreamTarget {
             stopHashing();
             closePart();
         }
-        hold.awaitCopies(move.mirrors(await(host.catalog().current())));
+        hold.awaitCopies(move.mirrors(await(host.stateCache().current())));
         hold.store();
         checkCancelled();
-        await(host.catalog().change("recording a move", move::commit));
+        await(host.stateCache().change("recording a move", move::commit));
     }
 
     /** The names become paths, so they must be those that the cluster state has reserved. */
@@ -216,7 +216,7 @@ final class IncomingMove extends MoveSide implements PageStreamTarget {
         long bytes = fetch == null ? 0 : fetch.wireBytes();
         return progress(
                 List.of(new RoundStats(1, 0, 0, 0, 0, 0, 0, 0, bytes + copies.receivedBytes(), 0, 0)),
-                new RoundSoFar(1, copies.doneBlocks(), copies.totalBlocks(), 0));
+                new RoundProgress(1, copies.doneBlocks(), copies.totalBlocks(), 0));
     }
 
     private static void unchecked(BlockingTasks.Step step) {

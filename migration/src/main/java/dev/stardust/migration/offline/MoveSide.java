@@ -10,14 +10,14 @@ import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.migration.actor.MigrationProgress;
 import dev.stardust.migration.core.Effect;
 import dev.stardust.migration.core.MigrationPhase;
-import dev.stardust.migration.core.RoundSoFar;
+import dev.stardust.migration.core.RoundProgress;
 import dev.stardust.migration.core.RoundStats;
 import dev.stardust.migration.stream.SessionResources;
-import dev.stardust.vm.actor.lifecycle.MoveHold;
-import dev.stardust.vm.actor.move.MovedData;
-import dev.stardust.vm.catalog.OfflineMove;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.mirror.host.CopyTransfer;
+import dev.stardust.vm.host.lifecycle.MoveHold;
+import dev.stardust.vm.host.move.MovedData;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.OfflineMove;
+import dev.stardust.vm.storage.mirror.CopyTransfer;
 import java.io.IOException;
 import java.util.List;
 import java.util.concurrent.CancellationException;
@@ -83,7 +83,7 @@ abstract class MoveSide {
 
     final void run() {
         Lane timers = Background.shared().lane("move-timers");
-        Picture decided;
+        ClusterState decided;
         try (SessionResources resources = new SessionResources()) {
             try {
                 watchReservation(timers);
@@ -116,14 +116,14 @@ abstract class MoveSide {
     }
 
     private void watchReservation(Lane timers) {
-        Picture picture = await(host.catalog().current());
-        if (!move.isReserved(picture)) {
+        ClusterState state = await(host.stateCache().current());
+        if (!move.isReserved(state)) {
             cancelled.complete("");
         }
         checkCancelled();
-        move.requireUnchanged(picture);
+        move.requireUnchanged(state);
         timers.every(CHECK_INTERVAL_MS, "checking the reservation of a move", () -> {
-            Picture now = host.catalog().now();
+            ClusterState now = host.stateCache().now();
             if (!move.isReserved(now) && !move.hasArrived(now)) {
                 cancelled.complete("");
             }
@@ -131,11 +131,11 @@ abstract class MoveSide {
     }
 
     /** Releases the reservation if it still exists, and returns a cluster state that shows the outcome. Null if abandoned. */
-    private Picture decide() {
+    private ClusterState decide() {
         for (Retry retry = RetryPolicy.STEADY.start(); !abandoned; retry.pause()) {
             try {
-                await(host.catalog().change("ending a move", now -> move.release(now, passing ? "" : failure)));
-                Picture now = await(host.catalog().current());
+                await(host.stateCache().change("ending a move", now -> move.release(now, passing ? "" : failure)));
+                ClusterState now = await(host.stateCache().current());
                 if (!move.isReserved(now)) {
                     return now;
                 }
@@ -163,7 +163,7 @@ abstract class MoveSide {
     }
 
     /** Returns the progress. A move that ended without a detail was cancelled. */
-    final MigrationProgress progress(List<RoundStats> rounds, RoundSoFar going) {
+    final MigrationProgress progress(List<RoundStats> rounds, RoundProgress going) {
         Effect.Outcome now = outcome;
         MigrationPhase phase = now == null
                 ? MigrationPhase.ROUNDS

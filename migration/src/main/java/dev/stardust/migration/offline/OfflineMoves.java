@@ -12,14 +12,14 @@ import dev.stardust.cluster.stream.StreamTransport;
 import dev.stardust.migration.actor.MigrationProgress;
 import dev.stardust.migration.actor.Migrations;
 import dev.stardust.migration.actor.Migrations.Command;
-import dev.stardust.migration.core.Terms;
-import dev.stardust.vm.actor.HostActor;
-import dev.stardust.vm.actor.LocalVmHost;
-import dev.stardust.vm.actor.VmRecord;
-import dev.stardust.vm.actor.move.MovedData;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.OfflineMove;
+import dev.stardust.migration.core.MigrationOptions;
+import dev.stardust.vm.host.HostActor;
+import dev.stardust.vm.host.VmRecord;
+import dev.stardust.vm.host.move.MovedData;
+import dev.stardust.vm.host.service.LocalVmHost;
 import dev.stardust.vm.memory.MemoryMeter;
+import dev.stardust.vm.state.OfflineMove;
+import dev.stardust.vm.state.StateCache;
 import java.io.IOException;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
@@ -55,7 +55,7 @@ public final class OfflineMoves {
      */
     public record Host(
             String id,
-            Catalog catalog,
+            StateCache stateCache,
             Hosts hosts,
             EventLog events,
             LocalVmHost vms,
@@ -69,7 +69,8 @@ public final class OfflineMoves {
      *
      * @param restarts the VMs that may be shut down for it
      */
-    public record Begin(OfflineMove move, Set<String> restarts, Terms terms, ActorRef<Migrations.Answer> replyTo)
+    public record Begin(
+            OfflineMove move, Set<String> restarts, MigrationOptions terms, ActorRef<Migrations.Response> replyTo)
             implements Command, ClusterMessage {}
 
     /** Asks the target to prepare for a move. {@code offer} is an {@link Offer} as JSON. */
@@ -124,7 +125,7 @@ public final class OfflineMoves {
         return Behaviors.receive(Command.class)
                 .onMessage(Begin.class, m -> {
                     start(new OutgoingMove(host, m));
-                    m.replyTo().tell(new Migrations.Answer(null, ""));
+                    m.replyTo().tell(new Migrations.Response(null, ""));
                     return Behaviors.same();
                 })
                 .onMessage(Receive.class, m -> {

@@ -13,22 +13,22 @@ import dev.stardust.cluster.stream.StreamTransport;
 import dev.stardust.migration.actor.MigrationProgress;
 import dev.stardust.migration.actor.Migrations;
 import dev.stardust.migration.core.Effect;
-import dev.stardust.migration.core.RoundSoFar;
+import dev.stardust.migration.core.MigrationOptions;
+import dev.stardust.migration.core.RoundProgress;
 import dev.stardust.migration.core.RoundStats;
-import dev.stardust.migration.core.Terms;
 import dev.stardust.migration.disk.BlockFrames;
 import dev.stardust.migration.disk.BlockSender;
 import dev.stardust.migration.disk.TargetBlocks;
 import dev.stardust.migration.page.PageEncoder;
 import dev.stardust.migration.stream.SessionResources;
 import dev.stardust.migration.stream.StreamWriter;
-import dev.stardust.vm.actor.VmRecord;
-import dev.stardust.vm.actor.move.MovedData;
-import dev.stardust.vm.catalog.Json;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.MirrorEntry;
-import dev.stardust.vm.catalog.MoveEntry;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.host.VmRecord;
+import dev.stardust.vm.host.move.MovedData;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Json;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.MirrorEntry;
+import dev.stardust.vm.state.MoveEntry;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -52,12 +52,12 @@ final class OutgoingMove extends MoveSide {
     private static final int MAX_OFFER_BYTES = 160 << 10;
 
     private final Set<String> restarts;
-    private final Terms terms;
+    private final MigrationOptions terms;
     private final String targetName;
 
     private volatile LongSupplier doneBlocks = () -> 0;
     private volatile long totalBlocks;
-    private volatile RoundSoFar ofTarget = RoundSoFar.NONE;
+    private volatile RoundProgress ofTarget = RoundProgress.NONE;
     private volatile long sendStartNs = System.nanoTime();
     private volatile List<RoundStats> rounds = List.of();
 
@@ -65,14 +65,14 @@ final class OutgoingMove extends MoveSide {
         super(host, request.move());
         restarts = request.restarts();
         terms = request.terms();
-        targetName = host.catalog().now().hostName(request.move().target());
+        targetName = host.stateCache().now().hostName(request.move().target());
     }
 
     @Override
     void transfer(SessionResources resources, Lane timers) throws IOException {
-        copies = host.data().followCopies(move, host.catalog().now(), terms.mibPerSecond());
+        copies = host.data().followCopies(move, host.stateCache().now(), terms.mibPerSecond());
         timers.every(MoveEntry.RESERVATION_TTL_MS / 3, "renewing the reservation of a move", () -> {
-            var unused = host.catalog().change("renewing the reservation of a move", move::renew);
+            var unused = host.stateCache().change("renewing the reservation of a move", move::renew);
         });
         if (terms.timeoutS() > 0) {
             timers.after(
@@ -81,13 +81,13 @@ final class OutgoingMove extends MoveSide {
         }
         List<VmRecord> records = hold.takeOutgoing(restarts, targetName);
         timers.every(0, RetryPolicy.STEADY.delayMs(), "showing the progress of a move", this::describe);
-        Picture picture = await(host.catalog().current());
-        parts = host.data().list(move.vms().keySet(), move.volumes(), move.mirrors(picture));
+        ClusterState state = await(host.stateCache().current());
+        parts = host.data().list(move.vms().keySet(), move.volumes(), move.mirrors(state));
         checkCancelled();
         StreamTransport transport = resources.add(host.streams().get());
         StreamReceiver replies = resources.add(transport.openReceiver());
         String session = offer(
-                new OfflineMoves.Offer(records, parts, replies.session(), terms.mibPerSecond(), copiedBlocks(picture)));
+                new OfflineMoves.Offer(records, parts, replies.session(), terms.mibPerSecond(), copiedBlocks(state)));
         StreamWriter link =
                 new StreamWriter(resources.add(transport.openSender(Json.read(session, StreamSession.class))));
         // A finished move is kept for its progress, and must not keep its buffers.
@@ -113,10 +113,10 @@ final class OutgoingMove extends MoveSide {
     }
 
     /** Counts the blocks of the mirrors of which the target has never had a complete copy. */
-    private long copiedBlocks(Picture picture) throws IOException {
-        List<String> mirrors = move.mirrors(picture);
+    private long copiedBlocks(ClusterState state) throws IOException {
+        List<String> mirrors = move.mirrors(state);
         List<String> present = mirrors.stream()
-                .filter(name -> picture.find(Kind.MIRRORS, name)
+                .filter(name -> state.find(Kind.MIRRORS, name)
                         .flatMap(entry -> entry.copyOn(move.target()))
                         .filter(copy -> copy.state() != MirrorEntry.State.NEW)
                         .isPresent())
@@ -128,7 +128,7 @@ final class OutgoingMove extends MoveSide {
     }
 
     private void describe() {
-        RoundSoFar going = going();
+        RoundProgress going = going();
         hold.describe("moving to " + targetName + (going == null ? "" : ", " + going.percent() + "%"));
     }
 
@@ -240,7 +240,7 @@ final class OutgoingMove extends MoveSide {
 
     @Override
     void ended(boolean arrived, String failure) {
-        Picture now = host.catalog().now();
+        ClusterState now = host.stateCache().now();
         String text = arrived
                 ? "has moved with its data from " + now.hostName(move.source()) + " to " + targetName
                         + (move.why() == null ? "" : ", " + move.why())
@@ -254,9 +254,9 @@ final class OutgoingMove extends MoveSide {
         rounds.forEach(round -> Measurements.count(Measurements.Counted.MIGRATION_BYTES, round.wireBytes()));
     }
 
-    private RoundSoFar going() {
+    private RoundProgress going() {
         long total = totalBlocks;
-        RoundSoFar going = new RoundSoFar(1, Math.min(total, doneBlocks.getAsLong()), total, sendMicros())
+        RoundProgress going = new RoundProgress(1, Math.min(total, doneBlocks.getAsLong()), total, sendMicros())
                 .plus(copies.doneBlocks(), copies.totalBlocks())
                 .plus(ofTarget.done(), ofTarget.total());
         return going.total() == 0 ? null : going;

@@ -6,6 +6,6 @@
 @RunsIn(NODE)
 package dev.stardust.migration.offline;
 
-import static dev.stardust.vm.process.ProcessKind.NODE;
+import static dev.stardust.vm.platform.ProcessKind.NODE;
 
-import dev.stardust.vm.process.RunsIn;
+import dev.stardust.vm.platform.RunsIn;

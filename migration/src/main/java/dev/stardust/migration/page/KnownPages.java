@@ -1,6 +1,6 @@
 package dev.stardust.migration.page;
 
-import static dev.stardust.vm.process.ProcessKind.BOTH;
+import static dev.stardust.vm.platform.ProcessKind.BOTH;
 
 import dev.stardust.hypervisor.libc.Libc;
 import dev.stardust.hypervisor.libc.MappedMemory;
@@ -8,7 +8,7 @@ import dev.stardust.hypervisor.libc.OpenFlags;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.PageHasher;
 import dev.stardust.hypervisor.memory.TouchedPages;
-import dev.stardust.vm.process.RunsIn;
+import dev.stardust.vm.platform.RunsIn;
 import java.io.BufferedOutputStream;
 import java.io.IOException;
 import java.io.OutputStream;

@@ -1,8 +1,8 @@
 package dev.stardust.migration.page;
 
-import static dev.stardust.vm.process.ProcessKind.BOTH;
+import static dev.stardust.vm.platform.ProcessKind.BOTH;
 
-import dev.stardust.vm.process.RunsIn;
+import dev.stardust.vm.platform.RunsIn;
 import jnr.ffi.annotations.IgnoreError;
 
 /**

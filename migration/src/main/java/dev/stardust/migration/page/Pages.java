@@ -1,9 +1,9 @@
 package dev.stardust.migration.page;
 
-import static dev.stardust.vm.process.ProcessKind.BOTH;
+import static dev.stardust.vm.platform.ProcessKind.BOTH;
 
 import dev.stardust.hypervisor.libc.PackedLibrary;
-import dev.stardust.vm.process.RunsIn;
+import dev.stardust.vm.platform.RunsIn;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import org.agrona.UnsafeApi;

@@ -6,7 +6,7 @@ import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.cluster.stream.StreamException;
 import dev.stardust.cluster.stream.StreamIdle;
 import dev.stardust.cluster.stream.StreamTransport;
-import dev.stardust.vm.start.PostCopyMemory;
+import dev.stardust.vm.machine.PostCopyMemory;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.BitSet;

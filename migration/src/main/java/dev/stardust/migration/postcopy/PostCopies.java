@@ -1,10 +1,10 @@
 package dev.stardust.migration.postcopy;
 
+import dev.stardust.cluster.kv.KvState;
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.migration.core.Attempt;
 import dev.stardust.migration.core.MigrationRecord;
-import dev.stardust.vm.actor.lifecycle.PostCopyVms;
+import dev.stardust.vm.host.lifecycle.PostCopyVms;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.Map;
@@ -29,7 +29,7 @@ public final class PostCopies implements AutoCloseable {
     }
 
     /** Continues the migrations that the previous node process has left. Their guests may be blocked until then. */
-    public void resume(RegistryState cluster) {
+    public void resume(KvState cluster) {
         for (String vm : host.workers().vms()) {
             try {
                 cluster.get(MigrationRecord.key(vm))

@@ -4,12 +4,12 @@ import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.stream.StreamTransport;
 import dev.stardust.migration.core.Attempt;
-import dev.stardust.vm.actor.VmRecord;
-import dev.stardust.vm.actor.lifecycle.PostCopyVms;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.HostState;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.worker.Workers;
+import dev.stardust.vm.host.VmRecord;
+import dev.stardust.vm.host.lifecycle.PostCopyVms;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.HostState;
+import dev.stardust.vm.state.StateCache;
+import dev.stardust.vm.worker.client.Workers;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Objects;
@@ -52,7 +52,11 @@ public final class PostCopy {
 
     /** The services of the target host. {@code streams} opens a connection to its media driver. */
     public record Host(
-            Catalog catalog, Source source, Workers workers, PostCopyVms vms, Supplier<StreamTransport> streams) {}
+            StateCache stateCache,
+            Source source,
+            Workers workers,
+            PostCopyVms vms,
+            Supplier<StreamTransport> streams) {}
 
     private final Host host;
     private final Attempt attempt;
@@ -78,7 +82,7 @@ public final class PostCopy {
     private PostCopy(Host host, Attempt attempt) throws IOException {
         this.host = host;
         this.attempt = attempt;
-        sourceName = host.catalog().now().hostName(attempt.source());
+        sourceName = host.stateCache().now().hostName(attempt.source());
         fetcher = new PageFetcher(attempt.vm(), host.vms().open(attempt.vm()), host.streams());
     }
 
@@ -161,7 +165,7 @@ public final class PostCopy {
             blocked = now.silentMs() > BLOCKED_MS;
             host.workers().mayHang(attempt.vm(), blocked ? waiting() : "");
         }
-        Picture cluster = host.catalog().now();
+        ClusterState cluster = host.stateCache().now();
         boolean removed = !cluster.hosts().containsKey(attempt.source());
         if (now.silentMs() > (removed ? PageFetcher.SILENCE_MS : DEAD_SOURCE_MS)
                 && (removed || cluster.stateOf(attempt.source()) == HostState.DEAD)) {

@@ -6,6 +6,6 @@
 @RunsIn(BOTH)
 package dev.stardust.migration.stream;
 
-import static dev.stardust.vm.process.ProcessKind.BOTH;
+import static dev.stardust.vm.platform.ProcessKind.BOTH;
 
-import dev.stardust.vm.process.RunsIn;
+import dev.stardust.vm.platform.RunsIn;

@@ -3,7 +3,7 @@ package dev.stardust.migration.worker;
 import dev.stardust.cluster.file.AtomicWrite;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.migration.page.PageFrameException;
-import dev.stardust.vm.worker.CreateMachine;
+import dev.stardust.vm.worker.protocol.CreateMachine;
 import java.io.IOException;
 import java.nio.file.Path;
 import org.agrona.DirectBuffer;

@@ -17,8 +17,8 @@ import dev.stardust.migration.page.PageApplier;
 import dev.stardust.migration.page.PageFrameException;
 import dev.stardust.migration.page.PageRange;
 import dev.stardust.migration.stream.SessionResources;
-import dev.stardust.vm.worker.HostedMachine;
-import dev.stardust.vm.worker.MemoryTransfer;
+import dev.stardust.vm.worker.server.HostedMachine;
+import dev.stardust.vm.worker.server.MemoryTransfer;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteOrder;
@@ -73,7 +73,7 @@ final class IncomingGuest implements FrameHandler, AutoCloseable {
             throws IOException {
         this.machine = machine;
         this.transport = transport;
-        directory = vm.spec().folder();
+        directory = vm.spec().directory();
         blocks = vm.blocks();
         blocks.forEach(block -> files.add(block::sync));
         MachineDisk[] volumes = vm.disks().stream().map(SourceDisks::writable).toArray(MachineDisk[]::new);

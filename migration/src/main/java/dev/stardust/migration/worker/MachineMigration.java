@@ -2,8 +2,8 @@ package dev.stardust.migration.worker;
 
 import dev.stardust.cluster.stream.StreamSession;
 import dev.stardust.migration.worker.MigrationOps.Handover;
-import dev.stardust.vm.worker.HostedMachine;
-import dev.stardust.vm.worker.WorkerException;
+import dev.stardust.vm.worker.protocol.WorkerException;
+import dev.stardust.vm.worker.server.HostedMachine;
 import java.nio.file.Path;
 import java.util.concurrent.CompletableFuture;
 

@@ -1,19 +1,19 @@
 package dev.stardust.migration.worker;
 
-import static dev.stardust.vm.process.ProcessKind.BOTH;
-import static dev.stardust.vm.worker.WorkerCodec.fromTree;
+import static dev.stardust.vm.platform.ProcessKind.BOTH;
+import static dev.stardust.vm.worker.protocol.WorkerCodec.fromTree;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.cluster.background.Background;
-import dev.stardust.migration.core.RoundSoFar;
+import dev.stardust.migration.core.RoundProgress;
 import dev.stardust.migration.core.Slowing;
 import dev.stardust.migration.page.KeyedHasher;
-import dev.stardust.vm.process.RunsIn;
-import dev.stardust.vm.worker.HostedMachine;
-import dev.stardust.vm.worker.WorkerCodec;
-import dev.stardust.vm.worker.WorkerException;
-import dev.stardust.vm.worker.WorkerOp;
+import dev.stardust.vm.platform.RunsIn;
+import dev.stardust.vm.worker.protocol.WorkerCodec;
+import dev.stardust.vm.worker.protocol.WorkerException;
+import dev.stardust.vm.worker.server.HostedMachine;
+import dev.stardust.vm.worker.server.WorkerOp;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -52,7 +52,7 @@ public final class MigrationOps {
     /** Source: takes {@link Pace}, and limits the bandwidth of the following rounds except the final one. */
     public static final String SEND_PACE = "migration.send.pace";
 
-    /** Source: takes no arguments, and returns {@link RoundSoFar} immediately. */
+    /** Source: takes no arguments, and returns {@link RoundProgress} immediately. */
     public static final String SEND_PROGRESS = "migration.send.progress";
 
     /** Source: takes {@link Known}, the pages that the following rounds need not send. */

@@ -16,7 +16,7 @@ import dev.stardust.migration.page.PageFrameException;
 import dev.stardust.migration.page.PageRange;
 import dev.stardust.migration.stream.SessionResources;
 import dev.stardust.migration.stream.StreamWriter;
-import dev.stardust.vm.worker.HostedMachine;
+import dev.stardust.vm.worker.server.HostedMachine;
 import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;

@@ -1,6 +1,6 @@
 package dev.stardust.migration.worker;
 
-import dev.stardust.migration.core.RoundSoFar;
+import dev.stardust.migration.core.RoundProgress;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
@@ -28,8 +28,8 @@ final class RoundMeter {
         before = taken.getAsLong();
     }
 
-    RoundSoFar read() {
-        return new RoundSoFar(
+    RoundProgress read() {
+        return new RoundProgress(
                 round,
                 Math.min(total, taken.getAsLong() - before),
                 total,

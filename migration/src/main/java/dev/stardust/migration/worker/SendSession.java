@@ -12,7 +12,7 @@ import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.PageHasher;
 import dev.stardust.hypervisor.platform.SerialLogTimes;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
-import dev.stardust.migration.core.RoundSoFar;
+import dev.stardust.migration.core.RoundProgress;
 import dev.stardust.migration.core.RoundStats;
 import dev.stardust.migration.core.Slowing;
 import dev.stardust.migration.disk.TargetBlocks;
@@ -26,11 +26,11 @@ import dev.stardust.migration.page.RoundCounts;
 import dev.stardust.migration.stream.SessionResources;
 import dev.stardust.migration.stream.StreamWriter;
 import dev.stardust.migration.worker.MigrationOps.Handover;
-import dev.stardust.vm.disk.VolumeBlockBackend;
-import dev.stardust.vm.driver.Capability;
-import dev.stardust.vm.worker.HostedMachine;
-import dev.stardust.vm.worker.MemoryTransfer;
-import dev.stardust.vm.worker.WorkerException;
+import dev.stardust.vm.spec.driver.Capability;
+import dev.stardust.vm.worker.disk.VolumeBlockBackend;
+import dev.stardust.vm.worker.protocol.WorkerException;
+import dev.stardust.vm.worker.server.HostedMachine;
+import dev.stardust.vm.worker.server.MemoryTransfer;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -150,9 +150,9 @@ final class SendSession {
         return lastRound;
     }
 
-    RoundSoFar soFar() {
+    RoundProgress soFar() {
         RoundMeter now = meter;
-        return now == null ? RoundSoFar.NONE : now.read();
+        return now == null ? RoundProgress.NONE : now.read();
     }
 
     synchronized CompletableFuture<Void> pace(int mibPerSecond) {

@@ -4,7 +4,7 @@ import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.cluster.json.JsonMappers;
 import dev.stardust.cluster.stream.StreamSession;
-import dev.stardust.vm.worker.WorkerException;
+import dev.stardust.vm.worker.protocol.WorkerException;
 
 /** The text in which the target worker describes its stream. Fields that a newer version adds are ignored. */
 final class SessionJson {

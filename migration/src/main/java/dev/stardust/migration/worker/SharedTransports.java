@@ -12,7 +12,7 @@ import java.util.Map;
 final class SharedTransports {
     private final Map<Key, Shared> open = new HashMap<>();
 
-    private record Key(Path folder, String endpoint) {}
+    private record Key(Path directory, String endpoint) {}
 
     private static final class Shared {
         final StreamTransport transport;
@@ -50,11 +50,11 @@ final class SharedTransports {
     }
 
     /** Returns a lease, and connects first if necessary, which may block. {@code endpoint} is empty for sending. */
-    synchronized Lease lease(Path folder, String endpoint) {
-        Key key = new Key(folder, endpoint);
+    synchronized Lease lease(Path directory, String endpoint) {
+        Key key = new Key(directory, endpoint);
         Shared shared = open.get(key);
         if (shared == null) {
-            shared = new Shared(StreamTransport.connectBriefly(folder, endpoint));
+            shared = new Shared(StreamTransport.connectBriefly(directory, endpoint));
             open.put(key, shared);
         }
         shared.users++;

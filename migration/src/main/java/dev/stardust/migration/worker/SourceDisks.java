@@ -7,7 +7,7 @@ import dev.stardust.hypervisor.virtio.blk.BlockBackend;
 import dev.stardust.migration.disk.BlockSender;
 import dev.stardust.migration.disk.TargetBlocks;
 import dev.stardust.migration.page.PageEncoder;
-import dev.stardust.vm.disk.VolumeBlockBackend;
+import dev.stardust.vm.worker.disk.VolumeBlockBackend;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

@@ -4,7 +4,7 @@ import dev.stardust.cluster.stream.PayloadWriter;
 import dev.stardust.cluster.stream.StreamSession;
 import dev.stardust.migration.page.FrameSink;
 import dev.stardust.migration.stream.StreamWriter;
-import dev.stardust.vm.worker.MemoryTransfer;
+import dev.stardust.vm.worker.server.MemoryTransfer;
 import java.nio.charset.StandardCharsets;
 import org.agrona.DirectBuffer;
 import org.agrona.MutableDirectBuffer;

@@ -7,6 +7,6 @@
 @RunsIn(WORKER)
 package dev.stardust.migration.worker;
 
-import static dev.stardust.vm.process.ProcessKind.WORKER;
+import static dev.stardust.vm.platform.ProcessKind.WORKER;
 
-import dev.stardust.vm.process.RunsIn;
+import dev.stardust.vm.platform.RunsIn;

@@ -5,13 +5,13 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.typesafe.config.ConfigFactory;
+import dev.stardust.cluster.kv.KvState;
+import dev.stardust.cluster.kv.KvStore;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.cluster.kv.Txn;
+import dev.stardust.cluster.kv.TxnResult;
+import dev.stardust.cluster.kv.WatchEvent;
 import dev.stardust.cluster.membership.HostAddress;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.Registry;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.cluster.registry.Txn;
-import dev.stardust.cluster.registry.TxnResult;
-import dev.stardust.cluster.registry.WatchEvent;
 import dev.stardust.migration.core.Attempt;
 import dev.stardust.migration.core.MigrationLimits;
 import dev.stardust.migration.core.MigrationRecord;
@@ -19,10 +19,10 @@ import dev.stardust.migration.core.PeerMessage;
 import dev.stardust.migration.core.RoundStats;
 import dev.stardust.migration.core.WorkerCommand;
 import dev.stardust.migration.core.WorkerResult;
-import dev.stardust.vm.catalog.HostEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.HostEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.Placement;
 import java.time.Duration;
 import java.util.List;
 import java.util.Optional;
@@ -79,14 +79,14 @@ final class MigrationsTest {
             await("ask");
         }
         assertEquals(new WorkerCommand.Withdraw(ATTEMPT), commands.get(commands.size() - 1));
-        assertTrue(Picture.of(registry.now()).mayRunAhead("web"));
+        assertTrue(ClusterState.of(registry.now()).mayRunAhead("web"));
 
         registry.write(Kind.HOSTS.delete("b"));
         target.awaitAssert(PATIENCE, () -> {
             assertEquals(new WorkerCommand.ResumeSource(ATTEMPT, 1), commands.get(commands.size() - 1));
             return null;
         });
-        assertEquals(Optional.empty(), Picture.of(registry.now()).goingTo("web"));
+        assertEquals(Optional.empty(), ClusterState.of(registry.now()).goingTo("web"));
     }
 
     @Test
@@ -124,7 +124,7 @@ final class MigrationsTest {
     @Test
     void staleTransactionDoesNotApplyAfterNodeRestart() {
         Txn open = registry.proposed.get(0);
-        RegistryState again = applied(registry.before, List.of(entering("a")));
+        KvState again = applied(registry.before, List.of(entering("a")));
         assertTrue(registry.before.apply(1, Long.MAX_VALUE, open).result().applied());
         assertFalse(again.apply(1, Long.MAX_VALUE, open).result().applied());
     }
@@ -153,18 +153,18 @@ final class MigrationsTest {
                 new HostEntry(host, HostAddress.ofPortBase("127.0.0.1", 7700), 1024, 2, null, false, HostEntry.LEVEL));
     }
 
-    private static RegistryState applied(RegistryState state, List<Op> ops) {
+    private static KvState applied(KvState state, List<Op> ops) {
         return state.apply(1, state.index() + 1, new Txn(UUID.randomUUID().toString(), List.of(), ops))
                 .state();
     }
 
-    private static final class OneVoter implements Registry {
+    private static final class OneVoter implements KvStore {
         final List<Txn> proposed = new CopyOnWriteArrayList<>();
 
         /** The state at the time of the first proposal. */
-        volatile RegistryState before;
+        volatile KvState before;
 
-        private RegistryState state = RegistryState.EMPTY;
+        private KvState state = KvState.EMPTY;
 
         synchronized void write(Op... ops) {
             state = applied(state, List.of(ops));
@@ -174,18 +174,18 @@ final class MigrationsTest {
         public synchronized CompletionStage<TxnResult> commit(Txn txn) {
             before = proposed.isEmpty() ? state : before;
             proposed.add(txn);
-            RegistryState.Applied applied = state.apply(1, state.index() + 1, txn);
+            KvState.Applied applied = state.apply(1, state.index() + 1, txn);
             state = applied.state();
             return CompletableFuture.completedStage(applied.result());
         }
 
         @Override
-        public CompletionStage<RegistryState> current() {
+        public CompletionStage<KvState> current() {
             return CompletableFuture.completedStage(now());
         }
 
         @Override
-        public synchronized RegistryState now() {
+        public synchronized KvState now() {
             return state;
         }
 

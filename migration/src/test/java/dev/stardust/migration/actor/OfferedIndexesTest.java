@@ -24,7 +24,7 @@ final class OfferedIndexesTest {
     private static final int PAGES = 9_000;
 
     @TempDir
-    Path folder;
+    Path directory;
 
     private OfferedIndexes indexes;
     private final IndexSource target = (id, offset) -> CompletableFuture.completedStage(indexes.piece(id, offset));
@@ -32,14 +32,14 @@ final class OfferedIndexesTest {
 
     @BeforeEach
     void leave() throws IOException {
-        indexes = new OfferedIndexes(folder);
+        indexes = new OfferedIndexes(directory);
         byte[] memory = new byte[PAGES * 4096];
         new Random(1).nextBytes(memory);
-        files = List.of(Files.write(folder.resolve("left"), memory));
+        files = List.of(Files.write(directory.resolve("left"), memory));
     }
 
     private byte[] read(IndexSource from, Index index) throws IOException {
-        Path file = Files.createTempDirectory(folder, "read").resolve("index");
+        Path file = Files.createTempDirectory(directory, "read").resolve("index");
         IndexDownload.write(from, index, PAGES, file);
         return Files.readAllBytes(file);
     }
@@ -48,7 +48,7 @@ final class OfferedIndexesTest {
     void cachesIndexUntilFileChangesAndDownloadsItWhole() throws IOException {
         Index first = indexes.of("web", PAGES, files);
         assertEquals(first, indexes.of("web", PAGES, files));
-        Path expected = folder.resolve("expected");
+        Path expected = directory.resolve("expected");
         assertEquals(PAGES, KnownPages.write(files, new KeyedHasher(first.key()), expected));
         assertArrayEquals(Files.readAllBytes(expected), read(target, first));
 

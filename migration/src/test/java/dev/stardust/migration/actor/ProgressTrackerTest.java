@@ -3,7 +3,7 @@ package dev.stardust.migration.actor;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.migration.core.RoundSoFar;
+import dev.stardust.migration.core.RoundProgress;
 import org.junit.jupiter.api.Test;
 
 final class ProgressTrackerTest {
@@ -11,13 +11,13 @@ final class ProgressTrackerTest {
     void onlyAMigrationWhoseRoundDoesNotAdvanceIsStalled() {
         ProgressTracker tracker = new ProgressTracker();
         tracker.open("m", "web");
-        tracker.roundProgress("m", new RoundSoFar(1, 5, 10, 1));
+        tracker.roundProgress("m", new RoundProgress(1, 5, 10, 1));
         long limitNs = System.nanoTime() + ProgressTracker.STALL_LIMIT.toNanos() + 1;
         assertFalse(tracker.isStalled("m", System.nanoTime()));
 
-        tracker.roundProgress("m", new RoundSoFar(1, 5, 10, 2));
+        tracker.roundProgress("m", new RoundProgress(1, 5, 10, 2));
         assertTrue(tracker.isStalled("m", limitNs));
-        tracker.roundProgress("m", new RoundSoFar(1, 6, 10, 3));
+        tracker.roundProgress("m", new RoundProgress(1, 6, 10, 3));
         assertFalse(tracker.isStalled("m", limitNs));
 
         long laterNs = limitNs + ProgressTracker.STALL_LIMIT.toNanos();

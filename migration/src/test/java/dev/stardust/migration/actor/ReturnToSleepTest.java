@@ -3,7 +3,7 @@ package dev.stardust.migration.actor;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.vm.actor.VmReply;
+import dev.stardust.vm.host.VmReply;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;

@@ -1,6 +1,6 @@
 package dev.stardust.migration.core;
 
-import dev.stardust.cluster.registry.Txn;
+import dev.stardust.cluster.kv.Txn;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -54,7 +54,7 @@ enum Mutant {
     SILENCE_TAKEN_FOR_DEATH {
         @Override
         Event event(MigrationCore core, Event event) {
-            return event instanceof Event.RegistryRead && core.phase() == MigrationPhase.COMMITTING
+            return event instanceof Event.StateRead && core.phase() == MigrationPhase.COMMITTING
                     ? new Event.TargetEnded()
                     : event;
         }

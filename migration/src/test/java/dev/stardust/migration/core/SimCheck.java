@@ -1,7 +1,7 @@
 package dev.stardust.migration.core;
 
 import dev.stardust.migration.core.MachineReport.Kind;
-import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.state.Placement;
 import java.util.List;
 import java.util.Optional;
 

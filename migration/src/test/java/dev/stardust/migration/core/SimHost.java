@@ -1,6 +1,6 @@
 package dev.stardust.migration.core;
 
-import dev.stardust.cluster.registry.Entry;
+import dev.stardust.cluster.kv.Entry;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -86,7 +86,7 @@ final class SimHost {
         MachineReport local = worker.report("");
         switch (MigrationRouting.recovery(
                 name,
-                world.registry
+                world.kvStore
                         .get(MigrationRecord.key(SimWorld.VM))
                         .map(Entry::value)
                         .map(json -> MigrationRecord.parse(SimWorld.VM, json)),
@@ -153,9 +153,9 @@ final class SimHost {
     private void perform(Effect effect) {
         if (effect instanceof Effect.CommitTxn e) {
             int at = life;
-            world.registry.commit(e.txn(), () -> life > at + 1 || (life > at && up), toThisCore());
-        } else if (effect instanceof Effect.ReadRegistry e) {
-            world.registry.read(e, toThisCore());
+            world.kvStore.commit(e.txn(), () -> life > at + 1 || (life > at && up), toThisCore());
+        } else if (effect instanceof Effect.ReadState e) {
+            world.kvStore.read(e, toThisCore());
         } else if (effect instanceof Effect.Tell e) {
             world.send(name, e.host(), e.message());
         } else if (effect instanceof Effect.Worker e) {

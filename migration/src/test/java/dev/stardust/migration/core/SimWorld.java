@@ -1,7 +1,7 @@
 package dev.stardust.migration.core;
 
-import dev.stardust.cluster.registry.Entry;
-import dev.stardust.vm.catalog.Placement;
+import dev.stardust.cluster.kv.Entry;
+import dev.stardust.vm.state.Placement;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -23,7 +23,7 @@ final class SimWorld {
     final SimClock clock;
     final SimFaults faults;
     final Mutant mutant;
-    final SimRegistry registry;
+    final SimKvStore kvStore;
     private final TreeMap<String, SimHost> hosts = new TreeMap<>();
     private final List<SimFaults.PhaseKill> phaseKills;
     private final SimCheck check;
@@ -37,7 +37,7 @@ final class SimWorld {
         this.faults = given == null ? SimFaults.draw(random) : given;
         this.mutant = mutant;
         this.clock = new SimClock(random);
-        this.registry = new SimRegistry(clock, faults, mutant);
+        this.kvStore = new SimKvStore(clock, faults, mutant);
         this.trace = traced ? new ArrayList<>() : null;
         this.phaseKills = new ArrayList<>(faults.phaseKills);
         NAMES.forEach(name -> hosts.put(name, new SimHost(this, name)));
@@ -49,7 +49,7 @@ final class SimWorld {
      * violated.
      */
     Map<String, Integer> run() {
-        registry.put(Placement.key(VM), new Placement("A", 1).toJson());
+        kvStore.put(Placement.key(VM), new Placement("A", 1).toJson());
         worker("A").machine = new SimMachine(MachineReport.Kind.RUNNING, null, 1);
         clock.after(1, this::migrate);
         for (SimFaults.TimedKill kill : faults.timedKills) {
@@ -86,14 +86,14 @@ final class SimWorld {
     }
 
     Placement placement() {
-        return registry.get(Placement.key(VM))
+        return kvStore.get(Placement.key(VM))
                 .map(Entry::value)
                 .map(json -> Placement.parse(VM, json))
                 .orElseThrow();
     }
 
     Optional<MigrationRecord> record() {
-        return registry.get(MigrationRecord.key(VM)).map(Entry::value).map(json -> MigrationRecord.parse(VM, json));
+        return kvStore.get(MigrationRecord.key(VM)).map(Entry::value).map(json -> MigrationRecord.parse(VM, json));
     }
 
     private boolean healed() {

@@ -35,7 +35,7 @@ final class BlockReceiverTest {
         ExtentMap.write(extents, zeros, root, store);
         return MachineDisk.open(
                 DiskLayers.of(extents, directory.resolve(name + ".delta")),
-                MachineDisk.Ground.of(store),
+                MachineDisk.BaseLayer.of(store),
                 MachineDisk.Use.WRITE);
     }
 

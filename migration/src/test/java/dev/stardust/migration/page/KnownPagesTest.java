@@ -24,7 +24,7 @@ final class KnownPagesTest {
     private static final int PAGES = 300;
 
     @TempDir
-    Path folder;
+    Path directory;
 
     private final Random random = new Random(1);
     private final TestPages source = new TestPages(PAGES);
@@ -43,7 +43,7 @@ final class KnownPagesTest {
     private Path index() throws IOException {
         List<Path> files = new ArrayList<>();
         for (TestPages pages : held) {
-            files.add(Files.write(folder.resolve("held-" + files.size()), pages.all()));
+            files.add(Files.write(directory.resolve("held-" + files.size()), pages.all()));
         }
         source.buffer.putBytes(0, randomPages(PAGES).all());
         for (int page = 0; page < 250; page++) {
@@ -51,7 +51,7 @@ final class KnownPagesTest {
                     page,
                     page < 100 ? held.get(0).page(page + 7) : held.get(page % 2).page(random.nextInt(70)));
         }
-        Path index = folder.resolve("index");
+        Path index = directory.resolve("index");
         assertEquals(270, KnownPages.write(files, Blake3::hashPages, index));
         return index;
     }
@@ -112,8 +112,8 @@ final class KnownPagesTest {
      */
     private RoundCounts sendBack(TestPages older, int touchedPages) throws IOException {
         KeyedHasher hasher = KeyedHasher.random();
-        Path index = folder.resolve("index");
-        KnownPages.write(List.of(Files.write(folder.resolve("left"), older.all())), hasher, index);
+        Path index = directory.resolve("index");
+        KnownPages.write(List.of(Files.write(directory.resolve("left"), older.all())), hasher, index);
         DirtyBitmap touched = new DirtyBitmap(PAGES);
         touched.setRange(0, touchedPages);
         try (KnownPages known = KnownPages.open(index);
@@ -173,7 +173,7 @@ final class KnownPagesTest {
                     .putInt(page);
         }
         assertTrue(entries.capacity() <= KnownPages.maxBytes(pages));
-        try (KnownPages known = KnownPages.open(Files.write(folder.resolve("large"), entries.array()))) {
+        try (KnownPages known = KnownPages.open(Files.write(directory.resolve("large"), entries.array()))) {
             assertEquals(pages - 1, known.page(known.find(known.at(pages - 1))));
             assertFalse(known.mayBeTruncated(pages));
             assertTrue(known.mayBeTruncated(pages - 1));

@@ -29,13 +29,13 @@ class StreamWriterTest {
 
     @Test
     @Timeout(value = 60, threadMode = Timeout.ThreadMode.SEPARATE_THREAD)
-    void onlyTheLastRoundIgnoresTheBudgetOfTheNode(@TempDir Path folder) throws Exception {
+    void onlyTheLastRoundIgnoresTheBudgetOfTheNode(@TempDir Path directory) throws Exception {
         String endpoint;
         try (DatagramSocket free = new DatagramSocket(0, InetAddress.getLoopbackAddress())) {
             endpoint = "127.0.0.1:" + free.getLocalPort();
         }
-        try (AeronDriver node = AeronDriver.start(folder.resolve("aeron"));
-                StreamTransport worker = StreamTransport.connect(node.folder(), endpoint);
+        try (AeronDriver node = AeronDriver.start(directory.resolve("aeron"));
+                StreamTransport worker = StreamTransport.connect(node.directory(), endpoint);
                 StreamReceiver receiver = worker.openReceiver();
                 StreamSender sender = worker.openSender(receiver.session())) {
             node.budget().limitTo(BYTES_PER_SECOND);

@@ -46,7 +46,7 @@ class BatchedStreamTest {
     private static final InetAddress LOOPBACK = InetAddress.getLoopbackAddress();
 
     @TempDir
-    Path folder;
+    Path directory;
 
     /** Linux does not segment for a socket without checksums. */
     private boolean refused;
@@ -139,11 +139,12 @@ class BatchedStreamTest {
             }
             return set;
         };
-        try (AeronDriver source = AeronDriver.start(folder.resolve("a"), DATAGRAM, cuts ? linux : SocketOptions.NONE);
+        try (AeronDriver source =
+                        AeronDriver.start(directory.resolve("a"), DATAGRAM, cuts ? linux : SocketOptions.NONE);
                 AeronDriver target =
-                        AeronDriver.start(folder.resolve("b"), DATAGRAM, joins ? linux : SocketOptions.NONE);
-                StreamTransport from = StreamTransport.connect(source.folder(), "");
-                StreamTransport to = StreamTransport.connect(target.folder(), "127.0.0.1:" + port);
+                        AeronDriver.start(directory.resolve("b"), DATAGRAM, joins ? linux : SocketOptions.NONE);
+                StreamTransport from = StreamTransport.connect(source.directory(), "");
+                StreamTransport to = StreamTransport.connect(target.directory(), "127.0.0.1:" + port);
                 StreamReceiver receiver = to.openReceiver(mtuBytes);
                 StreamSender sender = from.openSender(way.apply(receiver.session()))) {
             CompletableFuture<StreamReceipt> sent = CompletableFuture.supplyAsync(() -> {

@@ -46,16 +46,16 @@ class MovedLogTest {
     @Property(tries = 100, seed = "1")
     void theTargetEndsWithTheSameFile(@ForAll long seed, @ForAll @Size(max = 12) boolean[] replaced)
             throws IOException {
-        Path folder = Files.createTempDirectory("moved-log");
-        Path from = folder.resolve("from");
-        Path to = Files.write(folder.resolve("to"), new byte[100]);
+        Path directory = Files.createTempDirectory("moved-log");
+        Path from = directory.resolve("from");
+        Path to = Files.write(directory.resolve("to"), new byte[100]);
         Random random = new Random(seed);
         try (SourceLog source = new SourceLog(from);
                 TargetLog target = new TargetLog(to)) {
             source.sendNew(sink(target));
             for (boolean anew : replaced) {
                 if (anew) {
-                    Path rest = write(folder.resolve("from.new"), random);
+                    Path rest = write(directory.resolve("from.new"), random);
                     Files.move(rest, from, StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
                 } else {
                     write(from, random);
@@ -65,7 +65,7 @@ class MovedLogTest {
                 assertArrayEquals(Files.readAllBytes(from), Files.readAllBytes(to));
             }
         }
-        for (Path file : new Path[] {from, to, folder}) {
+        for (Path file : new Path[] {from, to, directory}) {
             Files.deleteIfExists(file);
         }
     }

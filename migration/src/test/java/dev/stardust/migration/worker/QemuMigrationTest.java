@@ -5,11 +5,11 @@ import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.chunk.file.Tool;
+import dev.stardust.chunk.store.file.Tool;
 import dev.stardust.hypervisor.machine.MachineState;
 import dev.stardust.migration.core.RoundStats;
 import dev.stardust.migration.worker.TestHost.Guest;
-import dev.stardust.vm.disk.BaseExport;
+import dev.stardust.vm.worker.protocol.BaseExport;
 import java.io.IOException;
 import java.net.UnixDomainSocketAddress;
 import java.nio.ByteBuffer;
@@ -153,10 +153,10 @@ class QemuMigrationTest {
 
     /** Exports the RAM of a paused machine to a file. */
     private static Path memoryOf(Guest guest) throws Exception {
-        Path folder = guest.log().resolveSibling("export");
-        guest.ask(BaseExport.OP, Map.of("folder", folder.toString()));
+        Path directory = guest.log().resolveSibling("export");
+        guest.ask(BaseExport.OP, Map.of("folder", directory.toString()));
         Path memory = Files.createTempFile(dir, "ram", ".mem");
-        return Files.move(folder.resolve(BaseExport.MEMORY), memory, StandardCopyOption.REPLACE_EXISTING);
+        return Files.move(directory.resolve(BaseExport.MEMORY), memory, StandardCopyOption.REPLACE_EXISTING);
     }
 
     /** Returns the guest's counter, after checking that its pages hold the latest values. */

@@ -10,19 +10,19 @@ import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.cluster.stream.AeronDriver;
 import dev.stardust.cluster.stream.StreamTransport;
 import dev.stardust.hypervisor.libc.Sockets;
-import dev.stardust.vm.network.LinkLocal;
-import dev.stardust.vm.qemu.Accelerator;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.DiskLimit;
-import dev.stardust.vm.worker.CreateMachine;
-import dev.stardust.vm.worker.Devices;
-import dev.stardust.vm.worker.DiskFiles;
-import dev.stardust.vm.worker.MachineInfo;
-import dev.stardust.vm.worker.RemoteMachine;
-import dev.stardust.vm.worker.WorkerSettings;
-import dev.stardust.vm.worker.Workers;
-import dev.stardust.vm.worker.WorkersListener;
+import dev.stardust.vm.spec.driver.Accelerator;
+import dev.stardust.vm.spec.network.LinkLocal;
+import dev.stardust.vm.worker.client.RemoteMachine;
+import dev.stardust.vm.worker.client.WorkerSettings;
+import dev.stardust.vm.worker.client.Workers;
+import dev.stardust.vm.worker.client.WorkersListener;
+import dev.stardust.vm.worker.protocol.CreateMachine;
+import dev.stardust.vm.worker.protocol.Devices;
+import dev.stardust.vm.worker.protocol.DiskFiles;
+import dev.stardust.vm.worker.protocol.MachineInfo;
 import java.io.IOException;
 import java.net.DatagramSocket;
 import java.nio.file.Files;
@@ -187,10 +187,10 @@ final class TestHost implements AutoCloseable {
     }
 
     /** Workers can read only files in their own host's directory. */
-    private static String copied(Path file, Path folder) throws IOException {
+    private static String copied(Path file, Path directory) throws IOException {
         return file == null
                 ? null
-                : Files.copy(file, folder.resolve(file.getFileName()), StandardCopyOption.REPLACE_EXISTING)
+                : Files.copy(file, directory.resolve(file.getFileName()), StandardCopyOption.REPLACE_EXISTING)
                         .toString();
     }
 
@@ -205,7 +205,7 @@ final class TestHost implements AutoCloseable {
     }
 
     String aeronFolder() {
-        return driver.folder().toString();
+        return driver.directory().toString();
     }
 
     /** Destroys the machines that a test left running. */

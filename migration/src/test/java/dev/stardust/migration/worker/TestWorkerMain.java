@@ -1,8 +1,8 @@
 package dev.stardust.migration.worker;
 
-import dev.stardust.vm.export.worker.ExportOps;
-import dev.stardust.vm.worker.WorkerOp;
-import dev.stardust.vm.worker.WorkerRuntime;
+import dev.stardust.vm.worker.export.ExportOps;
+import dev.stardust.vm.worker.server.WorkerOp;
+import dev.stardust.vm.worker.server.WorkerRuntime;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;

@@ -58,7 +58,7 @@ public final class ApiServer implements AutoCloseable {
     private static final String CREDENTIAL = "Authorization";
 
     private final Routes routes;
-    private final Door door;
+    private final ApiAuth auth;
     private final Authenticator authenticator;
     private final EventStreamWriter streams = new EventStreamWriter();
     private final Javalin server;
@@ -75,19 +75,19 @@ public final class ApiServer implements AutoCloseable {
     }
 
     /** Creates a server whose API token and TLS settings may change while it runs. */
-    public ApiServer(Routes routes, Door door) {
-        this(routes, door, Optional.empty());
+    public ApiServer(Routes routes, ApiAuth auth) {
+        this(routes, auth, Optional.empty());
     }
 
     /** Creates a server that also serves metrics and health checks. */
-    public ApiServer(Routes routes, Door door, Monitoring monitoring) {
-        this(routes, door, Optional.of(new MonitoringEndpoints(monitoring, door)));
+    public ApiServer(Routes routes, ApiAuth auth, Monitoring monitoring) {
+        this(routes, auth, Optional.of(new MonitoringEndpoints(monitoring, auth)));
     }
 
-    private ApiServer(Routes routes, Door door, Optional<MonitoringEndpoints> monitoring) {
+    private ApiServer(Routes routes, ApiAuth auth, Optional<MonitoringEndpoints> monitoring) {
         this.routes = routes;
-        this.door = door;
-        authenticator = new Authenticator(door);
+        this.auth = auth;
+        authenticator = new Authenticator(auth);
         this.server = Javalin.create(config -> {
             config.showJavalinBanner = false;
             config.startupWatcherEnabled = false;
@@ -95,7 +95,7 @@ public final class ApiServer implements AutoCloseable {
             config.useVirtualThreads = false;
             monitoring.ifPresent(endpoints -> config.requestLogger.http(endpoints::requestFinished));
             config.jetty.threadPool = new QueuedThreadPool(MAX_THREADS, 4);
-            config.jetty.addConnector((jetty, http) -> OptionalTls.connector(jetty, http, door, host, port));
+            config.jetty.addConnector((jetty, http) -> OptionalTls.connector(jetty, http, auth, host, port));
         });
         server.before("/v1/*", this::authorize);
         monitoring.ifPresent(endpoints -> endpoints.addTo(server, authenticator::mayCarryToken));
@@ -179,7 +179,7 @@ public final class ApiServer implements AutoCloseable {
             ctx.future(() -> answer.toCompletableFuture()
                     .copy()
                     .orTimeout(RESPONSE_TIMEOUT_S, TimeUnit.SECONDS)
-                    .thenApply(response -> door.access().visible(operation, caller, response))
+                    .thenApply(response -> auth.access().visible(operation, caller, response))
                     .thenCompose(response -> {
                         if (response instanceof EventStream stream) {
                             return streams.write(ctx, whileValid(stream, authenticator.callerOf(ctx)));
@@ -202,7 +202,7 @@ public final class ApiServer implements AutoCloseable {
             ClusterException refusal =
                     caller.forbidden("has the role " + caller.role().label() + ", but this action needs the role "
                             + operation.role().label() + ". Ask an administrator for a token with that role");
-            door.access().refused(origin, refusal.getMessage());
+            auth.access().refused(origin, refusal.getMessage());
             throw refusal;
         }
         return caller;
@@ -211,7 +211,7 @@ public final class ApiServer implements AutoCloseable {
     /** Runs a request. {@code sender} throws once the caller's token is no longer valid. */
     private <Q, A> CompletionStage<A> ask(
             Operation<Q, A> operation, Call<Q> call, AccessControl.Origin origin, Supplier<Caller> sender) {
-        return door.access()
+        return auth.access()
                 .run(
                         operation,
                         call,
@@ -244,7 +244,7 @@ public final class ApiServer implements AutoCloseable {
                 Caller caller = admitted(operation, origin);
                 CompletableFuture<A> response = ask(operation, outer.subrequest(body, parameters), origin, sender)
                         .thenApply(all -> Api.JSON.convertValue(
-                                door.access().visible(operation, caller, all), operation.answer()))
+                                auth.access().visible(operation, caller, all), operation.answer()))
                         .toCompletableFuture();
                 return operation.isLong() ? response : response.orTimeout(RESPONSE_TIMEOUT_S, TimeUnit.SECONDS);
             } catch (ClusterException e) {
@@ -256,7 +256,7 @@ public final class ApiServer implements AutoCloseable {
             try {
                 Caller unused = sender.get();
             } catch (ClusterException e) {
-                door.access().refused(origin, e.getMessage());
+                auth.access().refused(origin, e.getMessage());
                 throw e;
             }
         }
@@ -382,7 +382,7 @@ public final class ApiServer implements AutoCloseable {
                     ctx,
                     new ClusterException(
                             ErrorCode.REFUSED,
-                            door.tls().isPresent()
+                            auth.tls().isPresent()
                                     ? "this node requires TLS from other hosts. Copy authority.pem from its data directory next"
                                             + " to your token file. To join a node, use 'stardust cluster join' with --token"
                                     : "this node is not in a cluster yet, so it only accepts commands from its own host"));
@@ -404,7 +404,7 @@ public final class ApiServer implements AutoCloseable {
             } else if (kind == ErrorDetail.Kind.TOKEN_REJECTED) {
                 ctx.header("WWW-Authenticate", "Bearer").status(HttpStatus.UNAUTHORIZED);
             }
-            door.access().refused(origin(ctx), e.getMessage());
+            auth.access().refused(origin(ctx), e.getMessage());
         }
     }
 

@@ -21,12 +21,12 @@ final class Authenticator {
     private static final String REDEEMED = "stardust.redeemed";
 
     final SignIns signIns;
-    private final Door door;
+    private final ApiAuth auth;
     private final FailedSignIns failures = new FailedSignIns(System::nanoTime);
 
-    Authenticator(Door door) {
-        this.door = door;
-        signIns = new SignIns(door::token, Instant::now);
+    Authenticator(ApiAuth auth) {
+        this.auth = auth;
+        signIns = new SignIns(auth::token, Instant::now);
     }
 
     /** Returns the request's bearer token, or empty text. */
@@ -56,13 +56,13 @@ final class Authenticator {
         String token = credential(ctx);
         String address = ctx.ip();
         return () -> Optional.ofNullable(certificate)
-                .flatMap(door.access()::callerOf)
+                .flatMap(auth.access()::callerOf)
                 .orElseGet(() -> signedIn(holderOf(token, address), token));
     }
 
     private Caller signedIn(Caller caller, String token) {
         if (signIns.expiryOf(token)
-                .filter(expires -> door.access().isSignedOut(caller, expires))
+                .filter(expires -> auth.access().isSignedOut(caller, expires))
                 .isPresent()) {
             throw ClusterException.detailed(
                     ErrorCode.REFUSED,
@@ -78,17 +78,17 @@ final class Authenticator {
                         () -> new ClusterException(
                                 ErrorCode.NOT_FOUND,
                                 "cannot sign out: the request's token is not a session token. To end a token, run 'stardust token revoke'"));
-        return door.access().signOut(caller, expires).thenApply(ended -> new Named(caller.token()));
+        return auth.access().signOut(caller, expires).thenApply(ended -> new Named(caller.token()));
     }
 
     /** A valid token is never limited, so that nobody can lock its holder out. */
     private Caller holderOf(String given, String address) {
         String token = signIns.tokenIn(given).orElse(given);
-        if (!token.isEmpty() && door.isRootToken(token)) {
+        if (!token.isEmpty() && auth.isRootToken(token)) {
             return Caller.ADMINISTRATOR;
         }
         Optional<NamedToken> named = NamedToken.parse(token);
-        return named.flatMap(door.access()::callerOf).orElseThrow(() -> {
+        return named.flatMap(auth.access()::callerOf).orElseThrow(() -> {
             if (!token.isEmpty() && !failures.add(address, token)) {
                 return ClusterException.detailed(
                         ErrorCode.REFUSED,
@@ -113,7 +113,7 @@ final class Authenticator {
     /** Whether the connection hides a token from the network, or the operator has accepted that it does not. */
     boolean mayCarryToken(Context ctx) {
         return ctx.req().isSecure()
-                || door.takesPlainText()
+                || auth.takesPlainText()
                 || ctx.req().getRemoteAddr().equals(ctx.req().getLocalAddr())
                 || ctx.req().getRemoteAddr().startsWith("127.");
     }

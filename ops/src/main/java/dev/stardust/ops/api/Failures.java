@@ -1,11 +1,11 @@
 package dev.stardust.ops.api;
 
 import dev.stardust.chunk.store.DiskFullException;
+import dev.stardust.cluster.kv.KvException;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.protocol.ErrorDetail;
-import dev.stardust.cluster.registry.RegistryException;
 import java.io.IOException;
 import java.util.concurrent.TimeoutException;
 import org.slf4j.Logger;
@@ -34,7 +34,7 @@ public final class Failures {
                     "the disk of the node's host is full: free some space there and try again (" + cause.getMessage()
                             + ")");
         }
-        if (cause instanceof RegistryException) {
+        if (cause instanceof KvException) {
             return new ClusterException(ErrorCode.TIMEOUT, cause.getMessage());
         }
         LOG.warn("unexpected failure", cause);

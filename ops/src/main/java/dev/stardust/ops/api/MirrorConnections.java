@@ -1,6 +1,6 @@
 package dev.stardust.ops.api;
 
-import dev.stardust.vm.mirror.host.PeerPort;
+import dev.stardust.vm.storage.mirror.PeerPort;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.SocketChannel;
@@ -16,11 +16,11 @@ import org.eclipse.jetty.server.Connector;
 final class MirrorConnections extends AbstractConnectionFactory implements ConnectionFactory.Detecting {
     private static final ByteBuffer MAGIC = StandardCharsets.US_ASCII.encode(PeerPort.MAGIC);
 
-    private final Door door;
+    private final ApiAuth auth;
 
-    MirrorConnections(Door door) {
+    MirrorConnections(ApiAuth auth) {
         super("mirror");
-        this.door = door;
+        this.auth = auth;
     }
 
     @Override
@@ -55,7 +55,7 @@ final class MirrorConnections extends AbstractConnectionFactory implements Conne
             super.onOpen();
             getEndPoint().setIdleTimeout(0);
             try {
-                door.acceptMirror((SocketChannel) getEndPoint().getTransport(), getEndPoint(), mode);
+                auth.acceptMirror((SocketChannel) getEndPoint().getTransport(), getEndPoint(), mode);
             } catch (IOException e) {
                 getEndPoint().close(e);
             }

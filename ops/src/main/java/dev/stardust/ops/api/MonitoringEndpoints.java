@@ -16,11 +16,11 @@ final class MonitoringEndpoints {
     private static final String ROUTE = "stardust.route";
 
     private final Monitoring monitoring;
-    private final Door door;
+    private final ApiAuth auth;
 
-    MonitoringEndpoints(Monitoring monitoring, Door door) {
+    MonitoringEndpoints(Monitoring monitoring, ApiAuth auth) {
         this.monitoring = monitoring;
-        this.door = door;
+        this.auth = auth;
     }
 
     /** @param isPrivate whether a request's connection may carry a token */
@@ -53,12 +53,12 @@ final class MonitoringEndpoints {
     }
 
     private void metrics(Context ctx, boolean isPrivate) {
-        String apiToken = door.token();
+        String apiToken = auth.token();
         if (!isPrivate) {
             respond(
                     ctx,
                     HttpStatus.FORBIDDEN,
-                    door.tls().isPresent()
+                    auth.tls().isPresent()
                             ? "this node requires TLS from other hosts: use https, with authority.pem as the CA file"
                             : "this node has no certificate yet, so it serves metrics only to its own host");
         } else if (presents(ctx, MetricsToken.of(apiToken)) || presents(ctx, apiToken) || seesAllNames(ctx)) {
@@ -78,7 +78,7 @@ final class MonitoringEndpoints {
 
     private boolean seesAllNames(Context ctx) {
         return NamedToken.parse(Authenticator.token(ctx))
-                .flatMap(door.access()::callerOf)
+                .flatMap(auth.access()::callerOf)
                 .filter(caller -> !caller.isLimited())
                 .isPresent();
     }

@@ -26,23 +26,23 @@ import org.eclipse.jetty.util.ssl.SslContextFactory;
  */
 final class OptionalTls extends AbstractConnectionFactory implements ConnectionFactory.Detecting {
 
-    private final Door door;
+    private final ApiAuth auth;
     private SSLContext served;
     private SslConnectionFactory tls;
 
-    private OptionalTls(Door door) {
+    private OptionalTls(ApiAuth auth) {
         super("ssl");
-        this.door = door;
+        this.auth = auth;
     }
 
-    static Connector connector(Server server, HttpConfiguration http, Door door, String host, int port) {
+    static Connector connector(Server server, HttpConfiguration http, ApiAuth auth, String host, int port) {
         http.addCustomizer(new SecureRequestCustomizer(false));
         // By default, Jetty takes more acceptors from the small pool of request threads on a host with more CPUs.
         ServerConnector connector = new ServerConnector(
                 server,
                 /* acceptors= */ 1,
                 /* selectors= */ 1,
-                new DetectorConnectionFactory(new OptionalTls(door), new MirrorConnections(door)),
+                new DetectorConnectionFactory(new OptionalTls(auth), new MirrorConnections(auth)),
                 new HttpConnectionFactory(http));
         connector.setHost(host);
         connector.setPort(port);
@@ -54,7 +54,7 @@ final class OptionalTls extends AbstractConnectionFactory implements ConnectionF
         if (!first.hasRemaining()) {
             return Detection.NEED_MORE_BYTES;
         }
-        return first.get(first.position()) == TlsStage.HANDSHAKE && door.tls().isPresent()
+        return first.get(first.position()) == TlsStage.HANDSHAKE && auth.tls().isPresent()
                 ? Detection.RECOGNIZED
                 : Detection.NOT_RECOGNIZED;
     }
@@ -62,7 +62,7 @@ final class OptionalTls extends AbstractConnectionFactory implements ConnectionF
     @Override
     public synchronized Connection newConnection(Connector connector, EndPoint endPoint) {
         // The node gets a new context at each stage of the switch to TLS, and only the last one follows a rotation.
-        SSLContext current = door.tls().orElseThrow();
+        SSLContext current = auth.tls().orElseThrow();
         if (!current.equals(served)) {
             SslContextFactory.Server contexts = new SslContextFactory.Server();
             contexts.setSslContext(current);

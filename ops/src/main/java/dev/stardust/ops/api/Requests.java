@@ -20,7 +20,7 @@ import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Needed;
 import dev.stardust.ops.resource.PlainBytes;
-import dev.stardust.vm.image.BootRequest;
+import dev.stardust.vm.boot.BootRequest;
 import java.io.IOException;
 import java.lang.reflect.RecordComponent;
 import java.util.Collection;

@@ -1,6 +1,6 @@
 package dev.stardust.ops.apiclient;
 
-import dev.stardust.chunk.file.ProcessUser;
+import dev.stardust.chunk.store.file.ProcessUser;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -1,6 +1,8 @@
 package dev.stardust.ops.cli;
 
-import dev.stardust.ops.cli.resident.ResidentStarter;
+import dev.stardust.ops.cli.context.CallerInput;
+import dev.stardust.ops.cli.context.CliContext;
+import dev.stardust.ops.cli.context.ShortForms;
 import dev.stardust.ops.cli.root.RootCommand;
 import java.util.Arrays;
 import java.util.Set;

@@ -1,6 +1,6 @@
 /**
- * The entry point of the {@code stardust} command line, and the context of a running command.
- * The commands are in the subpackages, which depend on this package.
+ * The entry points of the {@code stardust} command line: a plain JVM, the resident JVM, and the rehearsal for the class
+ * archives. The commands are in the subpackages.
  *
  * <p>Internal: not part of the supported API.
  */

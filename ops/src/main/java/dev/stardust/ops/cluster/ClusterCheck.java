@@ -3,11 +3,11 @@ package dev.stardust.ops.cluster;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.ops.host.store.StoreChecks;
 import dev.stardust.ops.resource.Upkeep;
-import dev.stardust.ops.store.StoreChecks;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.StateCache;
+import dev.stardust.vm.state.VmEntry;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.Comparator;
@@ -21,16 +21,16 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Makes all hosts check their chunks now, and combines the results. */
-record ClusterCheck(Catalog catalog, Hosts actors) {
+record ClusterCheck(StateCache stateCache, Hosts actors) {
     private static final Duration TIMEOUT = Duration.ofSeconds(60);
     private static final RetryPolicy POLL = RetryPolicy.everyMs(250);
 
     CompletionStage<Upkeep.Check> run() {
         String id = UUID.randomUUID().toString();
-        return catalog.current().thenCompose(picture -> {
-            List<CompletableFuture<Upkeep.HostCheck>> hosts = picture.hosts().keySet().stream()
-                    .sorted(Comparator.comparing(picture::hostName))
-                    .map(host -> check(picture, host, id).toCompletableFuture())
+        return stateCache.current().thenCompose(state -> {
+            List<CompletableFuture<Upkeep.HostCheck>> hosts = state.hosts().keySet().stream()
+                    .sorted(Comparator.comparing(state::hostName))
+                    .map(host -> check(state, host, id).toCompletableFuture())
                     .toList();
             return CompletableFuture.allOf(hosts.toArray(CompletableFuture[]::new))
                     .thenApply(done ->
@@ -38,24 +38,24 @@ record ClusterCheck(Catalog catalog, Hosts actors) {
         });
     }
 
-    private CompletionStage<Upkeep.HostCheck> check(Picture picture, String host, String id) {
+    private CompletionStage<Upkeep.HostCheck> check(ClusterState state, String host, String id) {
         Function<String, Upkeep.HostCheck> unchecked =
-                why -> new Upkeep.HostCheck(picture.hostName(host), 0, 0, 0, 0, 0, List.of(), why);
-        if (!picture.living().contains(host)) {
+                why -> new Upkeep.HostCheck(state.hostName(host), 0, 0, 0, 0, 0, List.of(), why);
+        if (!state.living().contains(host)) {
             return CompletableFuture.completedStage(
-                    unchecked.apply("the host " + picture.stateOf(host).words()
-                            + ". Start its node, or run 'stardust node rm " + picture.hostName(host) + "'"));
+                    unchecked.apply("the host " + state.stateOf(host).words()
+                            + ". Start its node, or run 'stardust node rm " + state.hostName(host) + "'"));
         }
         return POLL.repeatUntil(
                         (StoreChecks.Response response) -> response.result() != null,
                         () -> StoreChecks.ask(
-                                catalog, actors, host, TIMEOUT, replyTo -> new StoreChecks.Query(id, null, replyTo)))
+                                stateCache, actors, host, TIMEOUT, replyTo -> new StoreChecks.Query(id, null, replyTo)))
                 .handle((response, failure) ->
                         failure == null ? response.result() : unchecked.apply(Causes.text(failure)));
     }
 
     private Upkeep.Check combine(List<Upkeep.HostCheck> hosts) {
-        Picture picture = catalog.now();
+        ClusterState state = stateCache.now();
         List<String> lost = hosts.stream()
                 .flatMap(host -> host.lost().stream())
                 .distinct()
@@ -64,7 +64,7 @@ record ClusterCheck(Catalog catalog, Hosts actors) {
         return new Upkeep.Check(
                 hosts,
                 lost,
-                picture.vms().values().stream()
+                state.vms().values().stream()
                         .filter(vm -> !Collections.disjoint(objectsOf(vm), lost))
                         .map(vm -> vm.spec().name())
                         .toList());

@@ -8,14 +8,14 @@ import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.ops.resource.Usage;
-import dev.stardust.vm.catalog.BaseEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.LowSpace;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.StoredFile;
-import dev.stardust.vm.dedup.HostUsage;
+import dev.stardust.vm.machine.dedup.HostUsage;
 import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.state.BaseEntry;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.LowSpace;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.StoredFile;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -36,14 +36,14 @@ final class DiskUsage {
 
     private final Hosts actors;
     private final ChunkNode chunkNode;
-    private final Picture picture;
+    private final ClusterState clusterState;
     private final List<String> warnings = new ArrayList<>();
     private final Map<String, Long> manifestBytes = new HashMap<>();
 
-    DiskUsage(Hosts actors, ChunkNode chunkNode, Picture picture) {
+    DiskUsage(Hosts actors, ChunkNode chunkNode, ClusterState clusterState) {
         this.actors = actors;
         this.chunkNode = chunkNode;
-        this.picture = picture;
+        this.clusterState = clusterState;
     }
 
     Usage.DiskSpace measure() {
@@ -74,7 +74,7 @@ final class DiskUsage {
         List<Usage.HostSpace> hosts = new ArrayList<>();
         reports.forEach((host, report) ->
                 hosts.add(new Usage.HostSpace(host, report.chunkBytes(), report.deltaBytes(), report.layerBytes())));
-        LowSpace.blockingHosts(picture)
+        LowSpace.blockingHosts(clusterState)
                 .forEach(host -> warnings.add("disk space is low, and garbage collection cannot run while host " + host
                         + " is down. Start its node, or if it is permanently lost, run 'stardust node rm " + host
                         + "'"));
@@ -92,10 +92,10 @@ final class DiskUsage {
 
     private Map<String, HostUsage.Report> askHosts() {
         Map<String, CompletionStage<HostUsage.Report>> asked = new TreeMap<>();
-        picture.hosts().forEach((id, host) -> {
-            if (!picture.living().contains(id)) {
+        clusterState.hosts().forEach((id, host) -> {
+            if (!clusterState.living().contains(id)) {
                 warnings.add("host " + host.name() + " is not counted: it "
-                        + picture.stateOf(id).words());
+                        + clusterState.stateOf(id).words());
 
             } else {
                 asked.put(
@@ -134,7 +134,7 @@ final class DiskUsage {
     /** @param memory returns an object's saved memory, or null */
     private <T> Usage.TypeSpace type(
             String name, Kind<T> kind, Function<T, Stream<String>> manifests, Function<T, String> memory) {
-        Collection<T> objects = picture.all(kind).values();
+        Collection<T> objects = clusterState.all(kind).values();
         long bytes = sum(name, objects.stream().flatMap(manifests), false)
                 + sum(name, objects.stream().map(memory), true);
         return new Usage.TypeSpace(name, objects.size(), bytes);

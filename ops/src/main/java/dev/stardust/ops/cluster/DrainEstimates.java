@@ -7,14 +7,14 @@ import dev.stardust.migration.actor.Migrations;
 import dev.stardust.migration.offline.OfflineMoves;
 import dev.stardust.ops.resource.Moves;
 import dev.stardust.ops.resource.Moves.PlannedMove;
-import dev.stardust.ops.vm.MigrationService;
+import dev.stardust.ops.workload.vm.MigrationService;
 import dev.stardust.scheduler.move.DrainPlanner;
 import dev.stardust.scheduler.placement.DrainPlan;
 import dev.stardust.scheduler.placement.MovePlan;
-import dev.stardust.vm.actor.HostDesk;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.OfflineMove;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.host.HostClient;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.OfflineMove;
+import dev.stardust.vm.state.StateCache;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -23,32 +23,32 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Plans the drain of a host without starting it, and estimates the cost of each move. */
-public record DrainEstimates(Supplier<Catalog> catalog, Supplier<Hosts> actors, Supplier<HostDesk> hostDesk) {
+public record DrainEstimates(Supplier<StateCache> stateCache, Supplier<Hosts> actors, Supplier<HostClient> hostClient) {
     private static final Duration MEASURE_TIMEOUT = Duration.ofSeconds(20);
     private static final long BYTES_PER_SECOND = 1_000_000_000 / Byte.SIZE;
 
     public CompletionStage<PlannedMove[]> plan(String name, boolean allowRestart) {
         Hosts actors = this.actors.get();
-        HostDesk hostDesk = this.hostDesk.get();
-        return catalog.get().current().thenCompose(picture -> {
-            String host = picture.hostNamed(name);
-            if (!picture.living().contains(host)) {
+        HostClient hostClient = this.hostClient.get();
+        return stateCache.get().current().thenCompose(state -> {
+            String host = state.hostNamed(name);
+            if (!state.living().contains(host)) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
                         "cannot plan the drain of host " + name + ": it "
-                                + picture.stateOf(host).words() + ". Try again when it is back");
+                                + state.stateOf(host).words() + ". Try again when it is back");
             }
-            return DrainPlanner.preview(picture, hostDesk, host, allowRestart)
+            return DrainPlanner.preview(state, hostClient, host, allowRestart)
                     .thenCompose(plan ->
-                            measure(actors, picture, host, plan).thenApply(sizes -> describe(picture, plan, sizes)));
+                            measure(actors, state, host, plan).thenApply(sizes -> describe(state, plan, sizes)));
         });
     }
 
     private static CompletionStage<OfflineMoves.Sizes> measure(
-            Hosts actors, Picture picture, String host, DrainPlan plan) {
+            Hosts actors, ClusterState state, String host, DrainPlan plan) {
         List<String> vms = plan.vms().stream().map(DrainPlan.Step::vm).toList();
-        List<String> volumes = picture.volumes().keySet().stream()
-                .filter(volume -> OfflineMove.isOn(picture, volume, host))
+        List<String> volumes = state.volumes().keySet().stream()
+                .filter(volume -> OfflineMove.isOn(state, volume, host))
                 .toList();
         return actors.<Migrations.Command, OfflineMoves.Sizes>ask(
                 host,
@@ -59,31 +59,31 @@ public record DrainEstimates(Supplier<Catalog> catalog, Supplier<Hosts> actors, 
     }
 
     /** A shared volume counts for the first of its VMs. */
-    private static PlannedMove[] describe(Picture picture, DrainPlan plan, OfflineMoves.Sizes sizes) {
+    private static PlannedMove[] describe(ClusterState state, DrainPlan plan, OfflineMoves.Sizes sizes) {
         List<PlannedMove> moves = new ArrayList<>();
         for (DrainPlan.Step step : plan.vms()) {
             MovePlan move = plan.moveOf(step.vm()).orElse(null);
             if (move == null) {
-                moves.add(describe(picture, "vm", step, null, List.of()));
+                moves.add(describe(state, "vm", step, null, List.of()));
                 continue;
             }
             List<Long> bytes = new ArrayList<>();
             bytes.add(sizes.vms().get(step.vm()));
             if (move.vms().get(0).equals(step.vm())) {
                 move.volumes().stream()
-                        .filter(volume -> !OfflineMove.isOn(picture, volume, step.to()))
+                        .filter(volume -> !OfflineMove.isOn(state, volume, step.to()))
                         .forEach(volume -> bytes.add(sizes.volumes().get(volume)));
             }
             if (move.live().contains(step.vm())) {
-                long size = (long) picture.vms().get(step.vm()).spec().memoryMib() << 20;
+                long size = (long) state.vms().get(step.vm()).spec().memoryMib() << 20;
                 bytes.add(Math.min(size, sizes.memory().getOrDefault(step.vm(), size)));
             }
-            moves.add(describe(picture, "vm", step, MigrationService.methodOf(move, step.vm()), bytes));
+            moves.add(describe(state, "vm", step, MigrationService.methodOf(move, step.vm()), bytes));
         }
         for (DrainPlan.Step step : plan.volumes()) {
-            boolean queued = step.fate() == DrainPlan.Fate.QUEUED;
+            boolean queued = step.status() == DrainPlan.DrainStatus.QUEUED;
             moves.add(describe(
-                    picture,
+                    state,
                     "volume",
                     step,
                     queued ? Moves.OFFLINE : null,
@@ -94,7 +94,7 @@ public record DrainEstimates(Supplier<Catalog> catalog, Supplier<Hosts> actors, 
 
     /** @param parts the sizes to add up, of which unknown ones are null */
     private static PlannedMove describe(
-            Picture picture, String type, DrainPlan.Step step, String method, List<Long> parts) {
+            ClusterState state, String type, DrainPlan.Step step, String method, List<Long> parts) {
         Long bytes = method == null || parts.contains(null)
                 ? null
                 : (Long) parts.stream().mapToLong(Long::longValue).sum();
@@ -102,8 +102,8 @@ public record DrainEstimates(Supplier<Catalog> catalog, Supplier<Hosts> actors, 
                 type,
                 step.vm(),
                 method,
-                picture.hostName(step.to()),
-                step.fate() == DrainPlan.Fate.MOVING ? "it is already moving" : step.why(),
+                state.hostName(step.to()),
+                step.status() == DrainPlan.DrainStatus.MOVING ? "it is already moving" : step.why(),
                 bytes,
                 bytes == null ? null : (Long) ((bytes + BYTES_PER_SECOND - 1) / BYTES_PER_SECOND));
     }

@@ -2,12 +2,12 @@ package dev.stardust.ops.cluster;
 
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.ops.resource.Usage;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
-import dev.stardust.vm.catalog.VolumeEntry;
-import dev.stardust.vm.dedup.FileSystemMeter;
+import dev.stardust.vm.machine.dedup.FileSystemMeter;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.Placement;
+import dev.stardust.vm.state.StateCache;
+import dev.stardust.vm.state.VolumeEntry;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
@@ -17,14 +17,14 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Asks all hosts how full their volumes and root disks are. A host that does not respond is left out. */
-record FileSystemUsage(Supplier<Catalog> catalog, Supplier<Hosts> actors) {
+record FileSystemUsage(Supplier<StateCache> stateCache, Supplier<Hosts> actors) {
     private static final Duration TIMEOUT = Duration.ofSeconds(3);
 
     public CompletionStage<Usage.FileSystem[]> list() {
-        Picture picture = catalog.get().now();
-        List<CompletableFuture<List<Usage.FileSystem>>> reports = picture.hosts().keySet().stream()
-                .filter(picture.living()::contains)
-                .map(host -> ask(picture, host).toCompletableFuture())
+        ClusterState state = stateCache.get().now();
+        List<CompletableFuture<List<Usage.FileSystem>>> reports = state.hosts().keySet().stream()
+                .filter(state.living()::contains)
+                .map(host -> ask(state, host).toCompletableFuture())
                 .toList();
         return CompletableFuture.allOf(reports.toArray(CompletableFuture[]::new))
                 .thenApply(done -> reports.stream()
@@ -33,16 +33,16 @@ record FileSystemUsage(Supplier<Catalog> catalog, Supplier<Hosts> actors) {
                         .toArray(Usage.FileSystem[]::new));
     }
 
-    private CompletionStage<List<Usage.FileSystem>> ask(Picture picture, String host) {
+    private CompletionStage<List<Usage.FileSystem>> ask(ClusterState state, String host) {
         return actors.get()
                 .<FileSystemMeter.Measure, FileSystemMeter.Report>ask(
                         host, FileSystemMeter.NAME, TIMEOUT, "measuring file systems", FileSystemMeter.Measure::new)
                 .thenApply(report -> report.fileSystems().stream()
-                        .filter(use -> hostOf(picture, use).equals(Optional.of(host)))
+                        .filter(use -> hostOf(state, use).equals(Optional.of(host)))
                         .map(use -> new Usage.FileSystem(
                                 use.kind(),
                                 use.name(),
-                                picture.hostName(host),
+                                state.hostName(host),
                                 use.sizeBytes(),
                                 use.usedBytes(),
                                 use.usedPercent()))
@@ -51,9 +51,9 @@ record FileSystemUsage(Supplier<Catalog> catalog, Supplier<Hosts> actors) {
     }
 
     /** Other hosts may have a read-only copy, or files that a move or a failover has left. */
-    private static Optional<String> hostOf(Picture picture, FileSystemMeter.Use use) {
+    private static Optional<String> hostOf(ClusterState state, FileSystemMeter.Use use) {
         return use.kind().equals(FileSystemMeter.VOLUME)
-                ? picture.find(Kind.VOLUMES, use.name()).map(VolumeEntry::host)
-                : picture.find(Kind.PLACEMENTS, use.name()).map(Placement::host);
+                ? state.find(Kind.VOLUMES, use.name()).map(VolumeEntry::host)
+                : state.find(Kind.PLACEMENTS, use.name()).map(Placement::host);
     }
 }

@@ -1,9 +1,9 @@
 package dev.stardust.ops.cluster;
 
+import dev.stardust.cluster.kv.Change;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.registry.Change;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Nodes.Drain;
 import dev.stardust.ops.resource.Nodes.Leaving;
@@ -12,13 +12,13 @@ import dev.stardust.scheduler.move.MigrationClient;
 import dev.stardust.scheduler.placement.DrainPlan;
 import dev.stardust.scheduler.placement.MovePlan;
 import dev.stardust.scheduler.placement.StandbyPlan;
-import dev.stardust.vm.actor.HostDesk;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.DiskReplicas;
-import dev.stardust.vm.catalog.DrainEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.MoveEntry;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.host.HostClient;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.DiskReplicas;
+import dev.stardust.vm.state.DrainEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.MoveEntry;
+import dev.stardust.vm.state.StateCache;
 import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
@@ -30,26 +30,27 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 
 /** Starts, describes and cancels the drains of hosts. */
-public record HostDrains(Supplier<Catalog> catalog, Supplier<Hosts> actors, Supplier<HostDesk> hostDesk) {
+public record HostDrains(Supplier<StateCache> stateCache, Supplier<Hosts> actors, Supplier<HostClient> hostClient) {
     /** A repeated request keeps the existing deadline and permission to restart, unless it has its own. */
     public CompletionStage<Drain> drain(String name, Integer seconds, boolean allowRestart) {
 
-        return catalog.get()
-                .change("draining " + name, picture -> {
-                    String host = picture.hostNamed(name);
-                    DrainEntry before = picture.find(Kind.DRAINS, host).orElse(new DrainEntry(null));
+        return stateCache
+                .get()
+                .change("draining " + name, state -> {
+                    String host = state.hostNamed(name);
+                    DrainEntry before = state.find(Kind.DRAINS, host).orElse(new DrainEntry(null));
                     DrainEntry timed = seconds == null
                             ? before
                             : before.until(System.currentTimeMillis() + TimeUnit.SECONDS.toMillis(seconds));
                     DrainEntry drain = allowRestart ? timed.allowingRestart() : timed;
                     return new Change<>(
                             List.of(
-                                    picture.unchanged(Kind.HOSTS, host),
-                                    picture.unchanged(Kind.DRAINS, host),
-                                    picture.unchanged(Kind.SHUTDOWNS, host)),
+                                    state.unchanged(Kind.HOSTS, host),
+                                    state.unchanged(Kind.DRAINS, host),
+                                    state.unchanged(Kind.SHUTDOWNS, host)),
                             Stream.concat(
                                             Stream.of(Kind.DRAINS.put(host, drain)),
-                                            picture.find(Kind.SHUTDOWNS, host).stream()
+                                            state.find(Kind.SHUTDOWNS, host).stream()
                                                     .map(entry -> Kind.SHUTDOWNS.put(host, entry.withoutDrain())))
                                     .toList(),
                             name);
@@ -58,22 +59,23 @@ public record HostDrains(Supplier<Catalog> catalog, Supplier<Hosts> actors, Supp
     }
 
     public CompletionStage<Named> ready(String name) {
-        return catalog.get()
+        return stateCache
+                .get()
                 .change(
                         "cancelling the drain of " + name,
-                        picture -> new Change<>(
+                        state -> new Change<>(
                                 List.of(),
                                 Stream.of(Kind.DRAINS, Kind.SHUTDOWNS)
-                                        .map(kind -> kind.delete(picture.hostNamed(name)))
+                                        .map(kind -> kind.delete(state.hostNamed(name)))
                                         .toList(),
                                 new Named(name)));
     }
 
     public CompletionStage<Drain> draining(String name) {
-        HostDesk hostDesk = this.hostDesk.get();
-        return catalog.get().current().thenCompose(picture -> {
-            String host = picture.hostNamed(name);
-            DrainEntry drain = picture.find(Kind.DRAINS, host)
+        HostClient hostClient = this.hostClient.get();
+        return stateCache.get().current().thenCompose(state -> {
+            String host = state.hostNamed(name);
+            DrainEntry drain = state.find(Kind.DRAINS, host)
                     .orElseThrow(() -> new ClusterException(
                             ErrorCode.NOT_FOUND,
                             "host " + name + " is not being drained: run 'stardust drain " + name
@@ -81,29 +83,29 @@ public record HostDrains(Supplier<Catalog> catalog, Supplier<Hosts> actors, Supp
             Long stopAtMs = drain.stopAtMs();
             String deadline =
                     stopAtMs == null ? null : Instant.ofEpochMilli(stopAtMs).toString();
-            if (!picture.living().contains(host)) {
+            if (!state.living().contains(host)) {
                 return CompletableFuture.completedStage(
-                        new Drain(picture.hostName(host), deadline, stranded(picture, host)));
+                        new Drain(state.hostName(host), deadline, stranded(state, host)));
             }
             return DrainPlanner.current(
-                            picture, hostDesk, host, hostDesk.look(host).exceptionally(silent -> Map.of()))
+                            state, hostClient, host, hostClient.look(host).exceptionally(silent -> Map.of()))
                     .thenCompose(plan -> {
-                        return all(plan.vms().stream().map(step -> describe(picture, host, plan, step)))
+                        return all(plan.vms().stream().map(step -> describe(state, host, plan, step)))
                                 .thenCombine(
                                         all(plan.volumes().stream()
                                                 .map(step -> withPercent(
-                                                        picture, host, step, MoveEntry.nameOfVolume(step.vm())))),
+                                                        state, host, step, MoveEntry.nameOfVolume(step.vm())))),
                                         (vms, volumes) -> new Drain(
-                                                picture.hostName(host),
+                                                state.hostName(host),
                                                 deadline,
                                                 vms,
-                                                withStandbys(picture, host, volumes)));
+                                                withStandbys(state, host, volumes)));
                     });
         });
     }
 
-    private static List<Leaving> withStandbys(Picture picture, String host, List<Leaving> volumes) {
-        Stream<Leaving> standbys = StandbyPlan.leaving(picture, host).stream()
+    private static List<Leaving> withStandbys(ClusterState state, String host, List<Leaving> volumes) {
+        Stream<Leaving> standbys = StandbyPlan.leaving(state, host).stream()
                 .map(name -> new Leaving(
                         DiskReplicas.parse(name)
                                 .map(disk -> disk.vm() + "/disk-" + disk.number())
@@ -122,21 +124,21 @@ public record HostDrains(Supplier<Catalog> catalog, Supplier<Hosts> actors, Supp
     }
 
     /** The VMs of a drained host whose node is down. */
-    private static List<Leaving> stranded(Picture picture, String host) {
-        String why = "host " + picture.hostName(host) + " "
-                + picture.stateOf(host).words() + ", so the drain begins when it is back";
-        return picture.placements().entrySet().stream()
+    private static List<Leaving> stranded(ClusterState state, String host) {
+        String why = "host " + state.hostName(host) + " " + state.stateOf(host).words()
+                + ", so the drain begins when it is back";
+        return state.placements().entrySet().stream()
                 .filter(placed -> placed.getValue().host().equals(host))
                 .map(placed -> new Leaving(placed.getKey(), "stays", "", why))
                 .toList();
     }
 
     /** Only the source host knows why a migration failed. */
-    private CompletionStage<Leaving> describe(Picture picture, String host, DrainPlan plan, DrainPlan.Step step) {
+    private CompletionStage<Leaving> describe(ClusterState state, String host, DrainPlan plan, DrainPlan.Step step) {
         boolean waitsToMigrate = plan.moveOf(step.vm())
                 .filter(move -> move.live().contains(step.vm()))
                 .isPresent();
-        return picture.find(Kind.MIGRATIONS, step.vm())
+        return state.find(Kind.MIGRATIONS, step.vm())
                 .filter(last -> waitsToMigrate && "aborted".equals(last.state()))
                 .map(last -> MigrationClient.progress(
                                 actors.get(), host, last.attempt(), "reading the result of a migration")
@@ -145,31 +147,31 @@ public record HostDrains(Supplier<Catalog> catalog, Supplier<Hosts> actors, Supp
                                         && !progress.detail().isEmpty()
                                 ? "its last migration failed: " + progress.detail()
                                 : step.why().isEmpty() ? "its last migration failed" : step.why())
-                        .thenApply(why -> leaving(picture, step, why, null)))
+                        .thenApply(why -> leaving(state, step, why, null)))
                 .orElseGet(() -> withPercent(
-                        picture,
+                        state,
                         host,
                         step,
-                        MovePlan.copyInProgress(picture, step.vm()).orElse(step.vm())));
+                        MovePlan.copyInProgress(state, step.vm()).orElse(step.vm())));
     }
 
     /** The reservation of a live migration expires after a minute, and its record remains. */
     private CompletionStage<Leaving> withPercent(
-            Picture picture, String host, DrainPlan.Step step, String reservation) {
-        return picture.find(Kind.BOOKINGS, reservation)
-                .or(() -> picture.find(Kind.MIGRATIONS, reservation))
-                .filter(move -> step.fate() == DrainPlan.Fate.MOVING)
+            ClusterState state, String host, DrainPlan.Step step, String reservation) {
+        return state.find(Kind.BOOKINGS, reservation)
+                .or(() -> state.find(Kind.MIGRATIONS, reservation))
+                .filter(move -> step.status() == DrainPlan.DrainStatus.MOVING)
                 .map(move -> MigrationClient.progress(
                                 actors.get(), host, move.attempt(), "reading the progress of a move")
                         .handle((progress, failure) -> failure != null || progress.going() == null
                                 ? null
                                 : (Integer) progress.going().percent()))
                 .orElse(CompletableFuture.completedStage(null))
-                .thenApply(percent -> leaving(picture, step, step.why(), percent));
+                .thenApply(percent -> leaving(state, step, step.why(), percent));
     }
 
-    private static Leaving leaving(Picture picture, DrainPlan.Step step, String why, Integer percent) {
+    private static Leaving leaving(ClusterState state, DrainPlan.Step step, String why, Integer percent) {
         return new Leaving(
-                step.vm(), step.fate().name().toLowerCase(Locale.ROOT), picture.hostName(step.to()), why, percent);
+                step.vm(), step.status().name().toLowerCase(Locale.ROOT), state.hostName(step.to()), why, percent);
     }
 }

@@ -1,23 +1,23 @@
 package dev.stardust.ops.cluster;
 
+import dev.stardust.cluster.kv.RaftKvStore;
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.cluster.registry.RaftRegistry;
 import dev.stardust.ops.api.FileExecutor;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.resource.Upkeep;
 import dev.stardust.ops.resource.Upkeep.Shift;
 import dev.stardust.ops.resource.Vms;
-import dev.stardust.ops.vm.MigrationService;
-import dev.stardust.ops.vm.VmService;
-import dev.stardust.ops.volume.MirrorState;
-import dev.stardust.scheduler.actor.Balance;
-import dev.stardust.scheduler.actor.Reasons;
+import dev.stardust.ops.workload.vm.MigrationService;
+import dev.stardust.ops.workload.vm.VmService;
+import dev.stardust.ops.workload.volume.MirrorState;
 import dev.stardust.scheduler.move.ChosenMove;
+import dev.stardust.scheduler.move.PlacementExplanations;
+import dev.stardust.scheduler.move.RebalancePlanner;
 import dev.stardust.scheduler.placement.RebalancePlan;
-import dev.stardust.vm.actor.HostDesk;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.ClusterSetting;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.host.HostClient;
+import dev.stardust.vm.state.ClusterSetting;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.StateCache;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -29,9 +29,9 @@ import java.util.function.Supplier;
 
 /** Explains the placement of VMs, and migrates VMs to balance the hosts. */
 public record Rebalancer(
-        Supplier<Catalog> catalog,
-        Supplier<RaftRegistry> registry,
-        Supplier<HostDesk> hostDesk,
+        Supplier<StateCache> stateCache,
+        Supplier<RaftKvStore> kvStore,
+        Supplier<HostClient> hostClient,
         Supplier<FileExecutor> io,
         VmService vms,
         MigrationService migrations) {
@@ -39,20 +39,20 @@ public record Rebalancer(
     private static final int MAX_MOVES = 100;
 
     public CompletionStage<Upkeep.Explanation> explain(String name) {
-        Catalog catalog = this.catalog.get();
-        RaftRegistry registry = this.registry.get();
+        StateCache stateCache = this.stateCache.get();
+        RaftKvStore kvStore = this.kvStore.get();
         return vms.get(name).thenApply(details -> {
             Vms.Vm vm = details.vm();
-            Picture picture = catalog.now();
-            picture.placed(name);
-            Reasons reasons = new Reasons(picture, name);
+            ClusterState clusterState = stateCache.now();
+            clusterState.placed(name);
+            PlacementExplanations reasons = new PlacementExplanations(clusterState, name);
             return new Upkeep.Explanation(
                     name,
                     vm.state() + (vm.reason().isEmpty() ? "" : ": " + vm.reason()),
                     vm.host(),
                     reasons.where() + reasons.trouble(),
-                    picture.vms().get(name).ruled().restartWords(),
-                    reasons.death(registry.voters().size(), Instant.now()) + MirrorState.ofDisks(picture, name),
+                    clusterState.vms().get(name).ruled().restartWords(),
+                    reasons.death(kvStore.voters().size(), Instant.now()) + MirrorState.ofDisks(clusterState, name),
                     reasons.balance(),
                     reasons.hosts());
         });
@@ -70,13 +70,13 @@ public record Rebalancer(
         return propose(breaks).thenCompose(plan -> {
             List<RebalancePlan.Step> steps = plan.proposal().moves();
             List<ChosenMove> moves = steps.stream()
-                    .map(step -> ChosenMove.toRebalance(plan.picture(), step, false))
+                    .map(step -> ChosenMove.toRebalance(plan.clusterState(), step, false))
                     .toList();
             List<Shift> ended = new ArrayList<>();
             job.partial(plan.view(ended));
             return migrations
                     .executor()
-                    .runAll(plan.picture(), moves, (move, failure) -> {
+                    .runAll(plan.clusterState(), moves, (move, failure) -> {
                         ended.add(plan.shift(steps.get(ended.size()), failure));
                         job.partial(plan.view(ended));
                     })
@@ -85,31 +85,35 @@ public record Rebalancer(
     }
 
     private CompletionStage<Plan> propose(boolean breaks) {
-        HostDesk hostDesk = this.hostDesk.get();
+        HostClient hostClient = this.hostClient.get();
         FileExecutor io = this.io.get();
-        return catalog.get()
+        return stateCache
+                .get()
                 .current()
                 .thenComposeAsync(
-                        picture -> new Balance(hostDesk)
-                                .propose(picture, new Balance.Choice(Long.MIN_VALUE, breaks, Set.of()), MAX_MOVES)
-                                .thenApply(proposal -> Plan.of(picture, proposal)),
+                        clusterState -> new RebalancePlanner(hostClient)
+                                .propose(
+                                        clusterState,
+                                        new RebalancePlanner.Choice(Long.MIN_VALUE, breaks, Set.of()),
+                                        MAX_MOVES)
+                                .thenApply(proposal -> Plan.of(clusterState, proposal)),
                         io);
     }
 
-    private record Plan(Picture picture, Balance.Proposal proposal, Map<String, String> moving) {
-        static Plan of(Picture picture, Balance.Proposal proposal) {
+    private record Plan(ClusterState clusterState, RebalancePlanner.Proposal proposal, Map<String, String> moving) {
+        static Plan of(ClusterState clusterState, RebalancePlanner.Proposal proposal) {
             Map<String, String> moving = new TreeMap<>();
-            for (String vm : picture.vms().keySet()) {
-                picture.goingTo(vm).ifPresent(host -> moving.put(vm, picture.hostName(host)));
+            for (String vm : clusterState.vms().keySet()) {
+                clusterState.goingTo(vm).ifPresent(host -> moving.put(vm, clusterState.hostName(host)));
             }
-            return new Plan(picture, proposal, moving);
+            return new Plan(clusterState, proposal, moving);
         }
 
         Shift shift(RebalancePlan.Step step, Throwable failure) {
             return new Shift(
                     step.vm(),
-                    picture.hostName(step.from()),
-                    picture.hostName(step.to()),
+                    clusterState.hostName(step.from()),
+                    clusterState.hostName(step.to()),
                     step.bytes(),
                     step.why(),
                     failure == null ? null : Causes.text(failure));
@@ -117,7 +121,7 @@ public record Rebalancer(
 
         Upkeep.Balance view(List<Shift> moves) {
             return new Upkeep.Balance(
-                    ClusterSetting.REBALANCE.isOn(picture), List.copyOf(moves), proposal.staying(), moving);
+                    ClusterSetting.REBALANCE.isOn(clusterState), List.copyOf(moves), proposal.staying(), moving);
         }
     }
 }

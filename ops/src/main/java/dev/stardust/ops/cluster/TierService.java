@@ -1,18 +1,18 @@
 package dev.stardust.ops.cluster;
 
 import dev.stardust.chunk.store.TierReads;
+import dev.stardust.cluster.kv.Change;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.ops.input.Names;
+import dev.stardust.ops.api.input.Names;
+import dev.stardust.ops.host.tier.TierQueries;
 import dev.stardust.ops.resource.Tiers;
-import dev.stardust.ops.tier.TierQueries;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.TierPin;
 import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.StateCache;
+import dev.stardust.vm.state.TierPin;
 import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
@@ -21,46 +21,45 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Queries the storage tiers of the hosts, and pins objects to L2. */
-public record TierService(Supplier<Catalog> catalog, Supplier<Hosts> actors) {
+public record TierService(Supplier<StateCache> stateCache, Supplier<Hosts> actors) {
     private static final Duration TIMEOUT = Duration.ofSeconds(5);
 
     public CompletionStage<Tiers.Status> status() {
-        return catalog.get().shown().thenCompose(this::status);
+        return stateCache.get().shown().thenCompose(this::status);
     }
 
-    private CompletionStage<Tiers.Status> status(Picture picture) {
-        List<CompletableFuture<Tiers.Host>> hosts = picture.hosts().keySet().stream()
-                .sorted(Comparator.comparing(picture::hostName))
-                .map(host -> ask(picture, host, null, List.of())
+    private CompletionStage<Tiers.Status> status(ClusterState state) {
+        List<CompletableFuture<Tiers.Host>> hosts = state.hosts().keySet().stream()
+                .sorted(Comparator.comparing(state::hostName))
+                .map(host -> ask(state, host, null, List.of())
                         .handle((response, failure) -> failure == null
-                                ? new Tiers.Host(picture.hostName(host), response.tiers(), "")
-                                : new Tiers.Host(picture.hostName(host), List.of(), Causes.text(failure))))
+                                ? new Tiers.Host(state.hostName(host), response.tiers(), "")
+                                : new Tiers.Host(state.hostName(host), List.of(), Causes.text(failure))))
                 .toList();
         return CompletableFuture.allOf(hosts.toArray(CompletableFuture[]::new))
                 .thenApply(done -> new Tiers.Status(
                         hosts.stream().map(CompletableFuture::join).toList(),
                         TierReads.BOUNDS_US,
-                        TierPin.all(picture).stream()
-                                .map(pin -> view(pin, picture))
-                                .toList()));
+                        TierPin.all(state).stream().map(pin -> view(pin, state)).toList()));
     }
 
     public CompletionStage<Tiers.VmStorage> storage(String vm) {
-        return catalog.get().shown().thenCompose(picture -> storage(picture, vm));
+        return stateCache.get().shown().thenCompose(state -> storage(state, vm));
     }
 
-    private CompletionStage<Tiers.VmStorage> storage(Picture picture, String vm) {
-        String host = picture.requireAlive(vm);
-        List<String> volumes = picture.vms().get(vm).spec().extras().volumes().stream()
+    private CompletionStage<Tiers.VmStorage> storage(ClusterState state, String vm) {
+        String host = state.requireAlive(vm);
+        List<String> volumes = state.vms().get(vm).spec().extras().volumes().stream()
                 .map(VolumeMount::name)
                 .toList();
-        return ask(picture, host, vm, volumes).thenApply(TierQueries.Response::storage);
+        return ask(state, host, vm, volumes).thenApply(TierQueries.Response::storage);
     }
 
-    public CompletableFuture<TierQueries.Response> ask(Picture picture, String host, String vm, List<String> volumes) {
-        if (!picture.living().contains(host)) {
+    public CompletableFuture<TierQueries.Response> ask(
+            ClusterState state, String host, String vm, List<String> volumes) {
+        if (!state.living().contains(host)) {
             return CompletableFuture.failedFuture(
-                    new ClusterException(ErrorCode.REFUSED, "host " + picture.hostName(host) + " is down"));
+                    new ClusterException(ErrorCode.REFUSED, "host " + state.hostName(host) + " is down"));
         }
         return actors.get()
                 .<TierQueries.Query, TierQueries.Response>ask(
@@ -79,10 +78,10 @@ public record TierService(Supplier<Catalog> catalog, Supplier<Hosts> actors) {
     }
 
     public CompletionStage<Tiers.Pin> setPin(String name, boolean pinned) {
-        return catalog.get().change("changing the pin of " + Names.printable(name), picture -> {
+        return stateCache.get().change("changing the pin of " + Names.printable(name), state -> {
             List<TierPin> matches = TierPin.meanings(name)
                     .filter(pin ->
-                            pinned ? pin.exists(picture) : TierPin.all(picture).contains(pin))
+                            pinned ? pin.exists(state) : TierPin.all(state).contains(pin))
                     .toList();
             if (matches.isEmpty()) {
                 throw new ClusterException(
@@ -95,11 +94,11 @@ public record TierService(Supplier<Catalog> catalog, Supplier<Hosts> actors) {
             if (matches.size() > 1) {
                 throw new ClusterException(ErrorCode.USAGE, "'" + name + "' is ambiguous: use one of " + matches);
             }
-            return new Change<>(List.of(), List.of(matches.get(0).set(pinned)), view(matches.get(0), picture));
+            return new Change<>(List.of(), List.of(matches.get(0).set(pinned)), view(matches.get(0), state));
         });
     }
 
-    private static Tiers.Pin view(TierPin pin, Picture picture) {
-        return new Tiers.Pin(pin.kind(), pin.name(), pin.exists(picture));
+    private static Tiers.Pin view(TierPin pin, ClusterState state) {
+        return new Tiers.Pin(pin.kind(), pin.name(), pin.exists(state));
     }
 }

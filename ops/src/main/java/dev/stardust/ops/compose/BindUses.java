@@ -1,6 +1,6 @@
 package dev.stardust.ops.compose;
 
-import dev.stardust.ops.copy.DirectoryValue;
+import dev.stardust.ops.tools.copy.DirectoryValue;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

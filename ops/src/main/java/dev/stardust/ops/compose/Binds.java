@@ -1,6 +1,6 @@
 package dev.stardust.ops.compose;
 
-import dev.stardust.vm.spec.NodeParser;
+import dev.stardust.vm.spec.DocumentParser;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
@@ -31,7 +31,7 @@ public record Binds(boolean volumes, Set<String> kept) {
         if (!file.contains(FIELD)) {
             return ON_HOST;
         }
-        Value stored = Value.of(NodeParser.parse("revision.yaml", file)).get(FIELD);
+        Value stored = Value.of(DocumentParser.parse("revision.yaml", file)).get(FIELD);
         return new Binds(
                 stored.get("volumes").flag(false),
                 stored.get("kept").children().map(Value::string).collect(Collectors.toSet()));
@@ -42,7 +42,7 @@ public record Binds(boolean volumes, Set<String> kept) {
         if (!current.contains(FIELD)) {
             return Optional.empty();
         }
-        Value before = Value.of(NodeParser.parse("revision.yaml", earlier));
+        Value before = Value.of(DocumentParser.parse("revision.yaml", earlier));
         List<Value> mounts = before.get("vms")
                 .children()
                 .flatMap(vm -> vm.get("volumes").children())
@@ -54,7 +54,12 @@ public record Binds(boolean volumes, Set<String> kept) {
                         FileCopy.rememberedIn(earlier).stream().map(FileCopy::source))
                 .flatMap(paths -> paths.map(Path::of))
                 .toList();
-        return Value.of(NodeParser.parse("revision.yaml", current)).get(FIELD).get("paths").map().entrySet().stream()
+        return Value.of(DocumentParser.parse("revision.yaml", current))
+                .get(FIELD)
+                .get("paths")
+                .map()
+                .entrySet()
+                .stream()
                 .filter(volume -> mounts.stream()
                         .noneMatch(mount -> mount.get("name").string("").equals(volume.getKey())))
                 .map(volume -> Path.of(volume.getValue().string()))

@@ -2,9 +2,9 @@ package dev.stardust.ops.compose;
 
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Volumes.Volume;
-import dev.stardust.vm.catalog.HostEntry;
 import dev.stardust.vm.spec.FileServers;
 import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.state.HostEntry;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;

@@ -1,6 +1,6 @@
 package dev.stardust.ops.compose;
 
-import dev.stardust.vm.spec.Node.Position;
+import dev.stardust.vm.spec.YamlNode.Position;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;

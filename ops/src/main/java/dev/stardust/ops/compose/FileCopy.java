@@ -1,6 +1,6 @@
 package dev.stardust.ops.compose;
 
-import dev.stardust.vm.spec.NodeParser;
+import dev.stardust.vm.spec.DocumentParser;
 import java.util.Collection;
 import java.util.List;
 import java.util.stream.Stream;
@@ -33,7 +33,7 @@ public record FileCopy(String secret, String path, String source) {
         if (!file.contains(FIELD)) {
             return List.of();
         }
-        return listedIn(Value.of(NodeParser.parse("revision.yaml", file))).toList();
+        return listedIn(Value.of(DocumentParser.parse("revision.yaml", file))).toList();
     }
 
     private static Stream<FileCopy> listedIn(Value file) {

@@ -1,8 +1,8 @@
 package dev.stardust.ops.compose;
 
-import dev.stardust.vm.spec.Node.Position;
 import dev.stardust.vm.spec.SpecError;
 import dev.stardust.vm.spec.SpecException;
+import dev.stardust.vm.spec.YamlNode.Position;
 import java.util.Comparator;
 import java.util.LinkedHashSet;
 import java.util.List;

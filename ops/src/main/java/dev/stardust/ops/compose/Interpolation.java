@@ -1,7 +1,7 @@
 package dev.stardust.ops.compose;
 
-import dev.stardust.vm.spec.Node.Position;
 import dev.stardust.vm.spec.SpecException;
+import dev.stardust.vm.spec.YamlNode.Position;
 import java.util.List;
 import java.util.function.UnaryOperator;
 import java.util.regex.Matcher;

@@ -2,8 +2,8 @@ package dev.stardust.ops.compose;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.vm.spec.DocumentParser;
 import dev.stardust.vm.spec.EditDistance;
-import dev.stardust.vm.spec.NodeParser;
 import dev.stardust.vm.spec.VolumeScopes;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -27,8 +27,8 @@ public record MergedFile(String text, Set<String> taken) {
      * @param oldText null if there is no older file
      */
     public static MergedFile of(String newFile, String newText, String oldFile, String oldText, Set<String> names) {
-        Value newer = Value.of(NodeParser.parse(newFile, newText));
-        Value result = oldText == null ? newer : Value.of(NodeParser.parse(oldFile, oldText));
+        Value newer = Value.of(DocumentParser.parse(newFile, newText));
+        Value result = oldText == null ? newer : Value.of(DocumentParser.parse(oldFile, oldText));
         Map<String, Value> offered = entriesOf(newer);
         Map<String, Value> all = oldText == null ? new LinkedHashMap<>() : entriesOf(result);
         Set<String> taken = new TreeSet<>();

@@ -1,7 +1,7 @@
 package dev.stardust.ops.compose;
 
+import dev.stardust.vm.spec.DocumentParser;
 import dev.stardust.vm.spec.EditDistance;
-import dev.stardust.vm.spec.NodeParser;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -190,7 +190,8 @@ final class Project {
     }
 
     private Value parse(Path file) {
-        return Value.of(NodeParser.parseCompose(shown(file), options.reader().apply(file)));
+        return Value.of(
+                DocumentParser.parseCompose(shown(file), options.reader().apply(file)));
     }
 
     private String name(List<Value> files) {

@@ -1,8 +1,8 @@
 package dev.stardust.ops.compose;
 
-import dev.stardust.chunk.oci.Reference;
+import dev.stardust.chunk.registry.Reference;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.ops.build.ImageBuild;
+import dev.stardust.ops.tools.build.ImageBuild;
 import dev.stardust.scheduler.deploy.ApplicationPlan;
 import dev.stardust.vm.spec.VmSpec;
 import java.nio.file.Path;

@@ -1,7 +1,7 @@
 package dev.stardust.ops.compose;
 
 import dev.stardust.chunk.manifest.Sha256;
-import dev.stardust.ops.copy.DirectoryValue;
+import dev.stardust.ops.tools.copy.DirectoryValue;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Files;

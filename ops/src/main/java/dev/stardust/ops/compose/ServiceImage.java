@@ -1,6 +1,6 @@
 package dev.stardust.ops.compose;
 
-import dev.stardust.ops.build.ImageBuild;
+import dev.stardust.ops.tools.build.ImageBuild;
 
 /** The image of a service, which may have to be pulled or built. */
 public final class ServiceImage {

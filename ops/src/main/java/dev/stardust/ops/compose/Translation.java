@@ -1,14 +1,14 @@
 package dev.stardust.ops.compose;
 
-import dev.stardust.chunk.oci.Reference;
+import dev.stardust.chunk.registry.Reference;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.vm.spec.BindWriters;
 import dev.stardust.vm.spec.DeploymentSpec;
-import dev.stardust.vm.spec.FolderWriters;
-import dev.stardust.vm.spec.Node;
-import dev.stardust.vm.spec.NodeParser;
+import dev.stardust.vm.spec.DocumentParser;
 import dev.stardust.vm.spec.SpecException;
 import dev.stardust.vm.spec.VolumeScopes;
+import dev.stardust.vm.spec.YamlNode;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -69,7 +69,7 @@ public final class Translation {
 
     private final Map<String, StoredValue> values = new LinkedHashMap<>();
     private final Value document;
-    private final FolderWriters writers = new FolderWriters();
+    private final BindWriters writers = new BindWriters();
     private final Map<String, Reference> references = new HashMap<>();
 
     private Translation(ComposeOptions options, DeployedState deployed) {
@@ -154,10 +154,10 @@ public final class Translation {
     /** Returns whether a text is a Compose file, and not a deployment file. Fails with USAGE if it may be one, but cannot be parsed. */
     public static boolean isCompose(String file, String text) {
         if (!MENTIONS_SERVICES.matcher(text).find()
-                || !(reporting(() -> NodeParser.parseCompose(file, text)) instanceof Node.MapNode map)) {
+                || !(reporting(() -> DocumentParser.parseCompose(file, text)) instanceof YamlNode.MapNode map)) {
             return false;
         }
-        List<String> keys = map.entries().stream().map(Node.Entry::key).toList();
+        List<String> keys = map.entries().stream().map(YamlNode.Entry::key).toList();
         return !keys.contains("vms") && (keys.contains("services") || keys.contains("include"));
     }
 

@@ -1,6 +1,6 @@
 package dev.stardust.ops.compose;
 
-import dev.stardust.chunk.file.TemporaryDirectory;
+import dev.stardust.chunk.store.file.TemporaryDirectory;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.text.EncodedText;

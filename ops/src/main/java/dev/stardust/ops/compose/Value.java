@@ -1,8 +1,8 @@
 package dev.stardust.ops.compose;
 
-import dev.stardust.vm.spec.Node;
-import dev.stardust.vm.spec.Node.Position;
 import dev.stardust.vm.spec.SpecException;
+import dev.stardust.vm.spec.YamlNode;
+import dev.stardust.vm.spec.YamlNode.Position;
 import java.math.BigDecimal;
 import java.math.BigInteger;
 import java.util.ArrayList;
@@ -40,7 +40,7 @@ final class Value {
     String tag;
 
     boolean used;
-    private Node.Kind kind = Node.Kind.TEXT;
+    private YamlNode.Kind kind = YamlNode.Kind.TEXT;
 
     private Value(Position at, String text, List<Value> items, Map<String, Value> entries) {
         this.at = at;
@@ -49,14 +49,14 @@ final class Value {
         this.entries = entries;
     }
 
-    static Value of(Node node) {
+    static Value of(YamlNode node) {
         return of(node, node.at());
     }
 
     /** @param at the position of the value's key, if it has one */
-    private static Value of(Node node, Position at) {
+    private static Value of(YamlNode node, Position at) {
         Value value = new Value(at, null, null, null);
-        if (node instanceof Node.Tagged tagged) {
+        if (node instanceof YamlNode.Tagged tagged) {
             value = of(tagged.value(), at);
             if (Set.of("!reset", "!override").contains(tagged.tag())) {
                 // The parser reads every tagged scalar as a string.
@@ -67,17 +67,17 @@ final class Value {
             } else if (!tagged.tag().matches("tag:yaml.org,2002:(str|seq|map)")) {
                 throw value.error("the only tags that are supported are !reset and !override");
             }
-        } else if (node instanceof Node.MapNode map) {
+        } else if (node instanceof YamlNode.MapNode map) {
             value = value.newMap();
-            for (Node.Entry entry : map.entries()) {
+            for (YamlNode.Entry entry : map.entries()) {
                 Value child = of(entry.value(), entry.at());
                 if (value.entries.put(entry.key(), child) != null) {
                     throw child.error("duplicate key " + entry.key());
                 }
             }
-        } else if (node instanceof Node.ListNode list) {
+        } else if (node instanceof YamlNode.ListNode list) {
             value = value.newList(list.items().stream().map(Value::of).toList());
-        } else if (node instanceof Node.Scalar scalar && scalar.kind() != Node.Kind.NULL) {
+        } else if (node instanceof YamlNode.Scalar scalar && scalar.kind() != YamlNode.Kind.NULL) {
             value.text = scalar.text();
             value.kind = scalar.kind();
         }
@@ -101,8 +101,8 @@ final class Value {
     Value newScalar(Object content) {
         Value value = text(at, content == null ? null : content.toString());
         value.kind = content instanceof Boolean
-                ? Node.Kind.BOOLEAN
-                : content instanceof Number ? Node.Kind.WHOLE_NUMBER : Node.Kind.TEXT;
+                ? YamlNode.Kind.BOOLEAN
+                : content instanceof Number ? YamlNode.Kind.WHOLE_NUMBER : YamlNode.Kind.TEXT;
         return value;
     }
 
@@ -185,13 +185,13 @@ final class Value {
                             : "expected a string: write variables in a list as NAME=value, and quote text that contains ': '");
         }
         String digits = text.replace("_", "");
-        if (kind == Node.Kind.BOOLEAN && text.matches("(?i)true|false")) {
+        if (kind == YamlNode.Kind.BOOLEAN && text.matches("(?i)true|false")) {
             return text.toLowerCase(Locale.ROOT);
         }
-        if (kind == Node.Kind.WHOLE_NUMBER && digits.matches("[+-]?(0x[0-9a-fA-F]{1,15}|[0-9]{1,18})")) {
+        if (kind == YamlNode.Kind.WHOLE_NUMBER && digits.matches("[+-]?(0x[0-9a-fA-F]{1,15}|[0-9]{1,18})")) {
             return Long.decode(digits).toString();
         }
-        return kind == Node.Kind.NUMBER && digits.matches("[+-]?[0-9]{0,6}\\.[0-9]{1,9}")
+        return kind == YamlNode.Kind.NUMBER && digits.matches("[+-]?[0-9]{0,6}\\.[0-9]{1,9}")
                 ? new BigDecimal(digits).stripTrailingZeros().toPlainString()
                 : text;
     }
@@ -228,7 +228,7 @@ final class Value {
 
     /** Returns file permissions, which are octal unless they are a YAML number without a leading zero. */
     int mode(int otherwise) {
-        if (string("").isEmpty() || kind == Node.Kind.WHOLE_NUMBER) {
+        if (string("").isEmpty() || kind == YamlNode.Kind.WHOLE_NUMBER) {
             return number(otherwise);
         }
         if (!string().matches("(0o?)?[0-7]{1,4}")) {
@@ -241,23 +241,24 @@ final class Value {
         return new SpecException(List.of(at.error("", message)));
     }
 
-    Node toNode() {
+    YamlNode toNode() {
         if (entries != null) {
-            return new Node.MapNode(
+            return new YamlNode.MapNode(
                     at,
                     entries.entrySet().stream()
-                            .map(entry -> new Node.Entry(
+                            .map(entry -> new YamlNode.Entry(
                                     entry.getKey(),
                                     entry.getValue().at,
                                     entry.getValue().toNode()))
                             .toList());
         }
         if (items != null) {
-            return new Node.ListNode(at, items.stream().map(Value::toNode).toList());
+            return new YamlNode.ListNode(at, items.stream().map(Value::toNode).toList());
         }
         return text == null
-                ? new Node.Scalar(at, Node.Kind.NULL, "null")
-                : new Node.Scalar(at, plain() instanceof Boolean ? Node.Kind.BOOLEAN : Node.Kind.TEXT, text);
+                ? new YamlNode.Scalar(at, YamlNode.Kind.NULL, "null")
+                : new YamlNode.Scalar(
+                        at, plain() instanceof Boolean ? YamlNode.Kind.BOOLEAN : YamlNode.Kind.TEXT, text);
     }
 
     String yaml() {
@@ -292,16 +293,16 @@ final class Value {
         if (items != null) {
             return items.stream().map(Value::plain).toList();
         }
-        if (kind == Node.Kind.BOOLEAN && text.matches("true|false")) {
+        if (kind == YamlNode.Kind.BOOLEAN && text.matches("true|false")) {
             return Boolean.valueOf(text);
         }
-        return kind == Node.Kind.WHOLE_NUMBER && text.matches("0|[1-9][0-9]*") ? new BigInteger(text) : text;
+        return kind == YamlNode.Kind.WHOLE_NUMBER && text.matches("0|[1-9][0-9]*") ? new BigInteger(text) : text;
     }
 
     /** Lets a value of {@code x-stardust} that came from a variable count as a boolean. */
     void retype() {
         if (template != null && text.matches("true|false")) {
-            kind = Node.Kind.BOOLEAN;
+            kind = YamlNode.Kind.BOOLEAN;
         }
     }
 }

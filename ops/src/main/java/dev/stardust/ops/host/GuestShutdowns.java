@@ -3,16 +3,16 @@ package dev.stardust.ops.host;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.migration.actor.Migrations;
-import dev.stardust.vm.actor.HostActor;
-import dev.stardust.vm.actor.HostDesk;
-import dev.stardust.vm.actor.StopCause;
-import dev.stardust.vm.actor.VmReply;
-import dev.stardust.vm.actor.VmState;
-import dev.stardust.vm.actor.VmView;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Placement;
-import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.host.HostActor;
+import dev.stardust.vm.host.HostClient;
+import dev.stardust.vm.host.StopCause;
+import dev.stardust.vm.host.VmReply;
+import dev.stardust.vm.host.VmState;
+import dev.stardust.vm.host.VmView;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.Placement;
+import dev.stardust.vm.state.StateCache;
+import dev.stardust.vm.state.VmEntry;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.Set;
@@ -26,19 +26,19 @@ final class GuestShutdowns {
     private static final Duration REQUEST_TIME = Duration.ofSeconds(10);
 
     private final String hostId;
-    private final Catalog catalog;
+    private final StateCache stateCache;
     private final Hosts actors;
-    private final HostDesk hostDesk;
+    private final HostClient hostClient;
     private final Set<String> asked = new TreeSet<>();
 
     /** The VMs with a request that is under way or has succeeded. */
     private final Set<String> served = ConcurrentHashMap.newKeySet();
 
-    GuestShutdowns(String hostId, Catalog catalog, Hosts actors, HostDesk hostDesk) {
+    GuestShutdowns(String hostId, StateCache stateCache, Hosts actors, HostClient hostClient) {
         this.hostId = hostId;
-        this.catalog = catalog;
+        this.stateCache = stateCache;
         this.actors = actors;
-        this.hostDesk = hostDesk;
+        this.hostClient = hostClient;
     }
 
     /** Returns the VMs that were asked to shut down. */
@@ -72,8 +72,8 @@ final class GuestShutdowns {
 
     /** Asks the source to cancel a migration. It refuses once the VM has moved. */
     void cancelMigration(String vm) {
-        Placement source = catalog.now().placements().get(vm);
-        var unused = actors.<Migrations.Command, Migrations.Answer>ask(
+        Placement source = stateCache.now().placements().get(vm);
+        var unused = actors.<Migrations.Command, Migrations.Response>ask(
                 source == null ? hostId : source.host(),
                 Migrations.NAME,
                 REQUEST_TIME,
@@ -98,11 +98,14 @@ final class GuestShutdowns {
         StopCause cause = entry(vm).map(VmEntry::passing).isPresent()
                 ? new StopCause(StopCause.Kind.REQUEST, StopCause.HOST_SHUTDOWN.text())
                 : StopCause.HOST_SHUTDOWN;
-        return hostDesk.tell(
-                hostId, vm, REQUEST_TIME, replyTo -> new HostActor.Act(vm, verb, patienceS, cause, replyTo));
+        return hostClient.tell(
+                hostId,
+                vm,
+                REQUEST_TIME,
+                replyTo -> new HostActor.LifecycleRequest(vm, verb, patienceS, cause, replyTo));
     }
 
     private Optional<VmEntry> entry(String vm) {
-        return catalog.now().find(Kind.VMS, vm);
+        return stateCache.now().find(Kind.VMS, vm);
     }
 }

@@ -2,29 +2,29 @@ package dev.stardust.ops.host;
 
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
+import dev.stardust.cluster.kv.Change;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.cluster.kv.RaftKvStore;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.RaftRegistry;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.scheduler.host.Fence;
 import dev.stardust.scheduler.move.DrainPlanner;
 import dev.stardust.scheduler.placement.FailoverPlan;
 import dev.stardust.scheduler.placement.StandbyPlan;
-import dev.stardust.vm.actor.HostDesk;
-import dev.stardust.vm.actor.VmState;
-import dev.stardust.vm.actor.VmView;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.DiskReplicas;
-import dev.stardust.vm.catalog.DrainEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Mirrors;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.ShutdownEntry;
+import dev.stardust.vm.host.HostClient;
+import dev.stardust.vm.host.VmState;
+import dev.stardust.vm.host.VmView;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.DiskReplicas;
+import dev.stardust.vm.state.DrainEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.Mirrors;
+import dev.stardust.vm.state.ShutdownEntry;
+import dev.stardust.vm.state.StateCache;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -59,11 +59,11 @@ public final class HostShutdown implements AutoCloseable {
     private static final RetryPolicy STATUS = RetryPolicy.POLL.attempts(10);
 
     private final String hostId;
-    private final Catalog catalog;
-    private final RaftRegistry registry;
+    private final StateCache stateCache;
+    private final RaftKvStore kvStore;
     private final Liveness liveness;
     private final Hosts actors;
-    private final HostDesk hostDesk;
+    private final HostClient hostClient;
     private final Lane lane = Background.shared().lane("host-shutdown");
 
     /** Set once the VMs are being stopped. */
@@ -73,13 +73,18 @@ public final class HostShutdown implements AutoCloseable {
     private volatile boolean recorded;
 
     public HostShutdown(
-            String hostId, Catalog catalog, RaftRegistry registry, Liveness liveness, Hosts actors, HostDesk hostDesk) {
+            String hostId,
+            StateCache stateCache,
+            RaftKvStore kvStore,
+            Liveness liveness,
+            Hosts actors,
+            HostClient hostClient) {
         this.hostId = hostId;
-        this.catalog = catalog;
-        this.registry = registry;
+        this.stateCache = stateCache;
+        this.kvStore = kvStore;
         this.liveness = liveness;
         this.actors = actors;
-        this.hostDesk = hostDesk;
+        this.hostClient = hostClient;
     }
 
     /** Whether no VM may start. */
@@ -88,7 +93,7 @@ public final class HostShutdown implements AutoCloseable {
     }
 
     private boolean isCancelled() {
-        return recorded && catalog.now().find(Kind.SHUTDOWNS, hostId).isEmpty();
+        return recorded && stateCache.now().find(Kind.SHUTDOWNS, hostId).isEmpty();
     }
 
     /** Blocks until no VM runs on this host. */
@@ -101,7 +106,7 @@ public final class HostShutdown implements AutoCloseable {
             stopping = false;
             recorded = false;
         }
-        GuestShutdowns guests = new GuestShutdowns(hostId, catalog, actors, hostDesk);
+        GuestShutdowns guests = new GuestShutdowns(hostId, stateCache, actors, hostClient);
         if (record(false) && !stopping) {
             incoming.forEach(guests::cancelMigration);
             CHECKS.within(time.minus(Collections.min(List.of(STOP_TIME, time.dividedBy(2)))))
@@ -143,17 +148,17 @@ public final class HostShutdown implements AutoCloseable {
     }
 
     private List<String> lastCopies() {
-        Picture picture = catalog.now();
-        return StandbyPlan.catchingUpWith(picture, hostId).stream()
-                .filter(name -> !liveness.isCutOff() && !Mirrors.existsWithout(picture, name, hostId))
+        ClusterState state = stateCache.now();
+        return StandbyPlan.catchingUpWith(state, hostId).stream()
+                .filter(name -> !liveness.isCutOff() && !Mirrors.existsWithout(state, name, hostId))
                 .map(DiskReplicas::describe)
                 .toList();
     }
 
     private Nodes.Shutdown outcome(Set<String> running, Set<String> asked, Set<String> killed, boolean known) {
-        Picture picture = catalog.now();
-        Predicate<String> moved = vm -> picture.vms().containsKey(vm) && !picture.isOn(vm, hostId);
-        boolean failovers = known && registry.voters().size() >= Fence.LEAST_VOTERS;
+        ClusterState state = stateCache.now();
+        Predicate<String> moved = vm -> state.vms().containsKey(vm) && !state.isOn(vm, hostId);
+        boolean failovers = known && kvStore.voters().size() >= Fence.LEAST_VOTERS;
 
         return new Nodes.Shutdown(
                 running.stream().filter(moved).toList(),
@@ -165,9 +170,9 @@ public final class HostShutdown implements AutoCloseable {
                         .distinct()
                         .sorted()
                         .filter(vm -> failovers
-                                && picture.isOn(vm, hostId)
+                                && state.isOn(vm, hostId)
                                 && FailoverPlan.losesNothing(Mirrors.withMirroredMounts(
-                                        picture, picture.vms().get(vm))))
+                                        state, state.vms().get(vm))))
                         .toList());
     }
 
@@ -202,24 +207,23 @@ public final class HostShutdown implements AutoCloseable {
                 .sorted()
                 .toList();
         try {
-            catalog.change("recording the shutdown of this host", picture -> {
+            stateCache
+                    .change("recording the shutdown of this host", state -> {
                         requireNotCancelled();
-                        boolean drained = picture.find(Kind.DRAINS, hostId).isPresent();
+                        boolean drained = state.find(Kind.DRAINS, hostId).isPresent();
                         List<Op> ops = new ArrayList<>(List.of(Kind.SHUTDOWNS.put(
                                 hostId,
                                 new ShutdownEntry(
-                                        !drained || ShutdownEntry.ownsDrain(picture, hostId), stopped, sleeping))));
+                                        !drained || ShutdownEntry.ownsDrain(state, hostId), stopped, sleeping))));
                         if (!drained) {
                             ops.add(Kind.DRAINS.put(hostId, new DrainEntry(null)));
                         }
                         return new Change<>(
-                                List.of(
-                                        picture.unchanged(Kind.DRAINS, hostId),
-                                        picture.unchanged(Kind.SHUTDOWNS, hostId)),
+                                List.of(state.unchanged(Kind.DRAINS, hostId), state.unchanged(Kind.SHUTDOWNS, hostId)),
                                 ops,
                                 null);
                     })
-                    .thenCompose(written -> catalog.current())
+                    .thenCompose(written -> stateCache.current())
                     .toCompletableFuture()
                     .orTimeout(REQUEST_TIME.toSeconds(), TimeUnit.SECONDS)
                     .join();
@@ -234,14 +238,14 @@ public final class HostShutdown implements AutoCloseable {
 
     /** Whether a VM is moving or is about to, or another host is catching up with one of the last good copies of a disk. */
     private boolean isDraining() {
-        Picture picture = catalog.now();
-        if (picture.find(Kind.DRAINS, hostId).isEmpty() || liveness.isCutOff()) {
+        ClusterState state = stateCache.now();
+        if (state.find(Kind.DRAINS, hostId).isEmpty() || liveness.isCutOff()) {
             return false;
         }
         Map<String, VmView> views = views();
         return views.values().stream().anyMatch(view -> view.in(VmState.INCOMING, VmState.OUTGOING))
-                || DrainPlanner.hasMovesLeft(picture, hostId, views)
-                || !StandbyPlan.catchingUpWith(picture, hostId).isEmpty();
+                || DrainPlanner.hasMovesLeft(state, hostId, views)
+                || !StandbyPlan.catchingUpWith(state, hostId).isEmpty();
     }
 
     /** A sleeping VM is on disk, and survives the reboot. */
@@ -256,7 +260,7 @@ public final class HostShutdown implements AutoCloseable {
     private Map<String, VmView> views() {
         return STATUS.call(
                 CompletionException.class::isInstance,
-                () -> hostDesk.look(hostId).toCompletableFuture().join());
+                () -> hostClient.look(hostId).toCompletableFuture().join());
     }
 
     @Override

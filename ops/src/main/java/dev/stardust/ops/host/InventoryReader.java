@@ -2,22 +2,22 @@ package dev.stardust.ops.host;
 
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.retry.RetryPolicy;
-import dev.stardust.vm.actor.Inventory;
-import dev.stardust.vm.actor.LocalVmHost;
-import dev.stardust.vm.actor.VmRecord;
-import dev.stardust.vm.actor.VmState;
-import dev.stardust.vm.actor.move.MovedData;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.GuardEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.LeftBehind;
-import dev.stardust.vm.catalog.OfflineMove;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.worker.MachineInfo;
-import dev.stardust.vm.worker.RemoteMachine;
-import dev.stardust.vm.worker.Workers;
+import dev.stardust.vm.host.Inventory;
+import dev.stardust.vm.host.VmRecord;
+import dev.stardust.vm.host.VmState;
+import dev.stardust.vm.host.move.MovedData;
+import dev.stardust.vm.host.service.LocalVmHost;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.GuardEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.OfflineMove;
+import dev.stardust.vm.state.Placement;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.StaleDisks;
+import dev.stardust.vm.state.StateCache;
+import dev.stardust.vm.worker.client.RemoteMachine;
+import dev.stardust.vm.worker.client.Workers;
+import dev.stardust.vm.worker.protocol.MachineInfo;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -42,77 +42,80 @@ public final class InventoryReader {
 
     /** Retries until it succeeds. A node is useless without its VMs, and no VM may be stopped without a quorum. */
     public static CompletionStage<List<Inventory.Step>> read(
-            String hostId, Catalog catalog, LocalVmHost host, Workers workers, MovedData moved) {
-        return once(hostId, catalog, host, workers, moved).exceptionallyCompose(failure -> {
+            String hostId, StateCache stateCache, LocalVmHost host, Workers workers, MovedData moved) {
+        return once(hostId, stateCache, host, workers, moved).exceptionallyCompose(failure -> {
             LOG.warn("cannot reconcile this host's VMs with the cluster state yet, retrying: {}", failure.getMessage());
-            return Hosts.later(AFTER_FAILURE.delay(), () -> read(hostId, catalog, host, workers, moved));
+            return Hosts.later(AFTER_FAILURE.delay(), () -> read(hostId, stateCache, host, workers, moved));
         });
     }
 
     private static CompletionStage<List<Inventory.Step>> once(
-            String hostId, Catalog catalog, LocalVmHost host, Workers workers, MovedData moved) {
-        CompletionStage<Picture> known = catalog.change(
-                        "cancelling interrupted moves", now -> OfflineMove.cancelAllOf(now, hostId))
-                .thenCompose(cancelled -> catalog.current())
-                .thenCompose(picture -> picture.find(Kind.RECLAIMS, hostId).isEmpty()
-                        ? CompletableFuture.completedStage(picture)
-                        : FoundVms.read(host, hostId, picture)
-                                .thenCompose(found -> reclaim(hostId, catalog, moved, found)));
-        return known.thenCompose(picture -> host.recoverMoves(vm -> picture.isAt(vm.name(), hostId, vm.epoch()))
-                        .thenCompose(done -> FoundVms.read(host, hostId, picture)))
+            String hostId, StateCache stateCache, LocalVmHost host, Workers workers, MovedData moved) {
+        CompletionStage<ClusterState> known = stateCache
+                .change("cancelling interrupted moves", now -> OfflineMove.cancelAllOf(now, hostId))
+                .thenCompose(cancelled -> stateCache.current())
+                .thenCompose(state -> state.find(Kind.RECLAIMS, hostId).isEmpty()
+                        ? CompletableFuture.completedStage(state)
+                        : FoundVms.read(host, hostId, state)
+                                .thenCompose(found -> reclaim(hostId, stateCache, moved, found)));
+        return known.thenCompose(state -> host.recoverMoves(vm -> state.isAt(vm.name(), hostId, vm.epoch()))
+                        .thenCompose(done -> FoundVms.read(host, hostId, state)))
                 .thenCompose(read -> machines(workers).thenCompose(machines -> {
                     Map<String, ResolvedSpec> specs = new HashMap<>();
-                    read.picture().vms().forEach((name, vm) -> specs.put(name, vm.spec()));
+                    read.clusterState().vms().forEach((name, vm) -> specs.put(name, vm.spec()));
                     List<Inventory.Step> steps = Inventory.plan(
                             hostId,
                             read.records(),
                             machines,
                             read.withoutPartial(withoutNamesakes(
-                                    withoutFailovers(read.picture(), read.records()), read.records(), specs)),
+                                    withoutFailovers(read.clusterState(), read.records()), read.records(), specs)),
                             specs,
-                            vm -> LeftBehind.isOn(read.picture(), hostId, vm));
+                            vm -> StaleDisks.isOn(read.clusterState(), hostId, vm));
                     return moved.removeLeftovers(
-                                    read.picture(), hostId, migratedVolumes(read.picture(), read.records(), steps))
+                                    read.clusterState(),
+                                    hostId,
+                                    migratedVolumes(read.clusterState(), read.records(), steps))
                             .thenApply(done -> steps);
                 }));
     }
 
-    private static CompletionStage<Picture> reclaim(String hostId, Catalog catalog, MovedData moved, FoundVms found) {
+    private static CompletionStage<ClusterState> reclaim(
+            String hostId, StateCache stateCache, MovedData moved, FoundVms found) {
         return moved.markIncomplete(found.partialVolumesOn(hostId))
                 .thenCompose(marked -> moved.volumeIds())
-                .thenCompose(volumes -> catalog.change(
+                .thenCompose(volumes -> stateCache.change(
                         "reclaiming VMs", now -> Inventory.reclaim(hostId, found.records(), volumes, now)))
-                .thenCompose(done -> catalog.current());
+                .thenCompose(done -> stateCache.current());
     }
 
     /**
      * Returns the writable volumes of the VMs that are discarded because they have migrated away, or because their
      * migration to this host did not commit. The volumes of any other discarded VM may hold the only copy of their data.
      */
-    static Set<String> migratedVolumes(Picture picture, Map<String, VmRecord> records, List<Inventory.Step> steps) {
+    static Set<String> migratedVolumes(ClusterState state, Map<String, VmRecord> records, List<Inventory.Step> steps) {
         Set<Inventory.Step> planned = new HashSet<>(steps);
         return records.values().stream()
                 .filter(vm -> planned.contains(new Inventory.Step.Discard(vm.name())))
-                .filter(vm -> hasLeft(picture, vm) || hasNotArrived(picture, vm))
-                .flatMap(vm -> FoundVms.transferredVolumes(picture, vm))
+                .filter(vm -> hasLeft(state, vm) || hasNotArrived(state, vm))
+                .flatMap(vm -> FoundVms.transferredVolumes(state, vm))
                 .collect(Collectors.toSet());
     }
 
     /** A higher epoch alone is no proof, because it can also come from a recovery of the cluster state. */
-    private static boolean hasLeft(Picture picture, VmRecord vm) {
-        return picture.find(Kind.VMS, vm.name())
+    private static boolean hasLeft(ClusterState state, VmRecord vm) {
+        return state.find(Kind.VMS, vm.name())
                         .filter(entry -> entry.spec().isSameVm(vm.spec()))
                         .isPresent()
-                && picture.find(Kind.MIGRATIONS, vm.name())
-                        .filter(last -> last.committed() && picture.isAt(vm.name(), last.target(), vm.epoch() + 1))
+                && state.find(Kind.MIGRATIONS, vm.name())
+                        .filter(last -> last.committed() && state.isAt(vm.name(), last.target(), vm.epoch() + 1))
                         .isPresent();
     }
 
     /** A node that restarted after a reboot may have saved the record of an incoming VM as started. */
-    private static boolean hasNotArrived(Picture picture, VmRecord vm) {
+    private static boolean hasNotArrived(ClusterState state, VmRecord vm) {
         return vm.state() == VmState.INCOMING
                 || (vm.arrival() != null
-                        && picture.find(Kind.MIGRATIONS, vm.name())
+                        && state.find(Kind.MIGRATIONS, vm.name())
                                 .filter(last -> !last.committed()
                                         && last.attempt().equals(vm.arrival().attempt()))
                                 .isPresent());
@@ -122,9 +125,9 @@ public final class InventoryReader {
      * Omits the VMs that have failed over and have no record here yet. The host reconciler starts them once it has prepared
      * their disks. With a record, they would start from their images instead.
      */
-    static Map<String, Placement> withoutFailovers(Picture picture, Map<String, VmRecord> records) {
-        Map<String, Placement> settled = new HashMap<>(picture.placements());
-        settled.keySet().removeIf(vm -> !records.containsKey(vm) && GuardEntry.isDue(picture, vm));
+    static Map<String, Placement> withoutFailovers(ClusterState state, Map<String, VmRecord> records) {
+        Map<String, Placement> settled = new HashMap<>(state.placements());
+        settled.keySet().removeIf(vm -> !records.containsKey(vm) && GuardEntry.isDue(state, vm));
         return settled;
     }
 

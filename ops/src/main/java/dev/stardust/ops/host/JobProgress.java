@@ -2,22 +2,22 @@ package dev.stardust.ops.host;
 
 import dev.stardust.cluster.background.Background;
 import dev.stardust.ops.api.Job;
-import dev.stardust.vm.actor.HostDesk;
-import dev.stardust.vm.actor.LongRequests;
-import dev.stardust.vm.actor.ProgressMeter;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
-import dev.stardust.vm.catalog.VolumeEntry;
-import dev.stardust.vm.volume.HostTasks.Subject;
+import dev.stardust.vm.host.HostClient;
+import dev.stardust.vm.host.service.LongRequests;
+import dev.stardust.vm.host.service.ProgressMeter;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.Placement;
+import dev.stardust.vm.state.StateCache;
+import dev.stardust.vm.state.VolumeEntry;
+import dev.stardust.vm.storage.HostTasks.Subject;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
 
 /** Shows in a job how far a host has come with storing a VM or a volume, and passes the job's cancellation on. */
-public record JobProgress(Supplier<Catalog> catalog, Supplier<HostDesk> hostDesk) {
+public record JobProgress(Supplier<StateCache> stateCache, Supplier<HostClient> hostClient) {
     private static final long INTERVAL_MS = 500;
 
     /** Follows a VM until {@code work} completes. {@code vm} may name something else, which has no progress. */
@@ -36,19 +36,19 @@ public record JobProgress(Supplier<Catalog> catalog, Supplier<HostDesk> hostDesk
             if (work.isDone()) {
                 return;
             }
-            Picture picture = catalog.get().now();
-            hostOf(picture, subject)
-                    .map(host -> new LongRequests(hostDesk.get(), picture, host, subject))
+            ClusterState state = stateCache.get().now();
+            hostOf(state, subject)
+                    .map(host -> new LongRequests(hostClient.get(), state, host, subject))
                     .ifPresent(host -> host.query(job.isCancelled())
                             .thenAccept(report -> show(job, report))
                             .whenComplete((shown, failure) -> follow(job, subject, work)));
         });
     }
 
-    private static Optional<String> hostOf(Picture picture, Subject subject) {
+    private static Optional<String> hostOf(ClusterState state, Subject subject) {
         return subject.volume()
-                ? picture.find(Kind.VOLUMES, subject.name()).map(VolumeEntry::host)
-                : picture.find(Kind.PLACEMENTS, subject.name()).map(Placement::host);
+                ? state.find(Kind.VOLUMES, subject.name()).map(VolumeEntry::host)
+                : state.find(Kind.PLACEMENTS, subject.name()).map(Placement::host);
     }
 
     private static void show(Job job, ProgressMeter.Report report) {

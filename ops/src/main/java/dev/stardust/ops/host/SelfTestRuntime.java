@@ -2,20 +2,20 @@ package dev.stardust.ops.host;
 
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
+import dev.stardust.cluster.kv.Change;
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.ops.launch.ProductVersion;
-import dev.stardust.vm.actor.HostServices;
-import dev.stardust.vm.actor.Hypervisors;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.KernelEntry;
-import dev.stardust.vm.catalog.Kernels;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.selftest.SelfTestResult;
-import dev.stardust.vm.selftest.VmmSelfTest;
+import dev.stardust.ops.setup.launch.ProductVersion;
+import dev.stardust.vm.host.service.HostServices;
+import dev.stardust.vm.host.service.Hypervisors;
+import dev.stardust.vm.machine.selftest.SelfTestResult;
+import dev.stardust.vm.machine.selftest.VmmSelfTest;
 import dev.stardust.vm.spec.Hypervisor;
-import dev.stardust.vm.worker.WorkerSettings;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.KernelEntry;
+import dev.stardust.vm.state.Kernels;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.StateCache;
+import dev.stardust.vm.worker.client.WorkerSettings;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -30,15 +30,15 @@ public final class SelfTestRuntime implements AutoCloseable {
     private static final long INTERVAL_MS = 10_000;
 
     private final Lane lane = Background.shared().lane("self-test-watch");
-    private final Catalog catalog;
+    private final StateCache stateCache;
     private final String hostId;
     private final VmmSelfTest test;
     private volatile Optional<String> vmmProblem = Optional.empty();
     private volatile boolean started;
 
-    public SelfTestRuntime(String hostId, Path data, Catalog catalog, HostServices host, WorkerSettings workers)
+    public SelfTestRuntime(String hostId, Path data, StateCache stateCache, HostServices host, WorkerSettings workers)
             throws IOException {
-        this.catalog = catalog;
+        this.stateCache = stateCache;
         this.hostId = hostId;
         test = VmmSelfTest.open(data, ProductVersion.text(), workers, host.requests(), this::defaultKernel, found -> {
             host.history().vmmProblem(found);
@@ -48,7 +48,8 @@ public final class SelfTestRuntime implements AutoCloseable {
                 publish();
             }
         });
-        host.history().follow(test::ensure, vm -> catalog.now()
+        host.history().follow(test::ensure, vm -> stateCache
+                .now()
                 .find(Kind.VMS, vm)
                 .filter(entry -> entry.spec().hypervisor() == Hypervisor.AUTO)
                 .isPresent());
@@ -60,7 +61,7 @@ public final class SelfTestRuntime implements AutoCloseable {
     }
 
     private Optional<KernelEntry> defaultKernel() {
-        Kernels kernels = catalog.now().kernels();
+        Kernels kernels = stateCache.now().kernels();
         return Optional.ofNullable(kernels.standard()).map(kernels.byName()::get);
     }
 
@@ -84,20 +85,22 @@ public final class SelfTestRuntime implements AutoCloseable {
     }
 
     private void publish() {
-        if (update(catalog.now()).then().isEmpty()) {
+        if (update(stateCache.now()).then().isEmpty()) {
             return;
         }
-        catalog.change("publishing the result of the self-test", this::update).exceptionally(failure -> {
-            LOG.info("cannot publish the result of the self-test yet: {}", Causes.text(failure));
-            return null;
-        });
+        stateCache
+                .change("publishing the result of the self-test", this::update)
+                .exceptionally(failure -> {
+                    LOG.info("cannot publish the result of the self-test yet: {}", Causes.text(failure));
+                    return null;
+                });
     }
 
-    private Change<Void> update(Picture picture) {
+    private Change<Void> update(ClusterState state) {
         String wanted = vmmProblem.orElse(null);
         return new Change<>(
-                List.of(picture.unchanged(Kind.HOSTS, hostId)),
-                picture.find(Kind.HOSTS, hostId)
+                List.of(state.unchanged(Kind.HOSTS, hostId)),
+                state.find(Kind.HOSTS, hostId)
                         .filter(host -> !Objects.equals(host.vmmProblem(), wanted))
                         .map(host -> List.of(Kind.HOSTS.put(hostId, host.withVmmProblem(wanted))))
                         .orElse(List.of()),

@@ -1,23 +1,23 @@
 package dev.stardust.ops.host;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.chunk.arrival.DiskArrivals;
-import dev.stardust.chunk.arrival.DiskMender;
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.volume.lazy.DiskRepairer;
+import dev.stardust.chunk.volume.lazy.LazyDisks;
 import dev.stardust.migration.actor.Migrations;
 import dev.stardust.migration.worker.MigrationOps;
-import dev.stardust.ops.tier.GuestChunks;
-import dev.stardust.ops.tier.HostTiers;
-import dev.stardust.vm.actor.FirstReads;
-import dev.stardust.vm.actor.HostActor;
-import dev.stardust.vm.disk.DiskOps;
-import dev.stardust.vm.disk.MissedExtents;
-import dev.stardust.vm.persistence.save.MemoryOps;
-import dev.stardust.vm.worker.DeviceFault;
-import dev.stardust.vm.worker.DiskOwners;
-import dev.stardust.vm.worker.MachineInfo;
-import dev.stardust.vm.worker.Workers;
-import dev.stardust.vm.worker.WorkersListener;
+import dev.stardust.ops.host.tier.GuestChunks;
+import dev.stardust.ops.host.tier.HostTiers;
+import dev.stardust.vm.host.HostActor;
+import dev.stardust.vm.host.service.FirstReads;
+import dev.stardust.vm.worker.client.DiskOwners;
+import dev.stardust.vm.worker.client.Workers;
+import dev.stardust.vm.worker.client.WorkersListener;
+import dev.stardust.vm.worker.protocol.DeviceFault;
+import dev.stardust.vm.worker.protocol.DiskOps;
+import dev.stardust.vm.worker.protocol.MachineInfo;
+import dev.stardust.vm.worker.protocol.MissedExtents;
+import dev.stardust.vm.worker.save.MemoryOps;
 import java.util.Map;
 import java.util.function.Consumer;
 import org.apache.pekko.actor.typed.ActorRef;
@@ -38,8 +38,8 @@ public final class WorkerEventRouter implements WorkersListener {
     public WorkerEventRouter(
             DiskOwners owners,
             HostTiers tiers,
-            DiskArrivals arrivals,
-            DiskMender mender,
+            LazyDisks arrivals,
+            DiskRepairer repairer,
             FirstReads firstReads,
             GuestChunks guestChunks) {
         this.owners = owners;
@@ -54,7 +54,7 @@ public final class WorkerEventRouter implements WorkersListener {
                             arrivals.want(root, extents);
                             firstReads.read(root, extents);
                         },
-                MissedExtents.DAMAGED, (root, extents, body) -> mender.mend(root, extents),
+                MissedExtents.DAMAGED, (root, extents, body) -> repairer.mend(root, extents),
                 MissedExtents.PREFETCH, (root, extents, body) -> guestChunks.prefetch(root, extents),
                 MissedExtents.MAP, (root, extents, body) -> guestChunks.map(root, extents));
     }
@@ -85,7 +85,7 @@ public final class WorkerEventRouter implements WorkersListener {
     public void machineChanged(MachineInfo machine) {
         ActorRef<HostActor.Command> to = host;
         if (to != null) {
-            to.tell(new HostActor.MachineTold(machine));
+            to.tell(new HostActor.MachineChanged(machine));
         }
     }
 
@@ -93,7 +93,7 @@ public final class WorkerEventRouter implements WorkersListener {
     public void machineLost(MachineInfo machine) {
         ActorRef<HostActor.Command> to = host;
         if (to != null) {
-            to.tell(new HostActor.MachineTold(machine));
+            to.tell(new HostActor.MachineChanged(machine));
             migrations.tell(new Migrations.MachineLost(machine.vm(), machine.reason()));
         }
     }

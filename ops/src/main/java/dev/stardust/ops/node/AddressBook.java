@@ -1,10 +1,10 @@
 package dev.stardust.ops.node;
 
+import dev.stardust.cluster.kv.Entry;
+import dev.stardust.cluster.kv.KvState;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.membership.HostDirectory;
-import dev.stardust.cluster.registry.Entry;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.state.Kind;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
@@ -19,10 +19,10 @@ final class AddressBook {
     /** @param entry the host's entry at the time when the address was noted */
     private record Known(Entry entry, HostAddress address) {}
 
-    private final Supplier<RegistryState> state;
+    private final Supplier<KvState> state;
     private final Map<String, Known> known = new ConcurrentHashMap<>();
 
-    AddressBook(Supplier<RegistryState> state) {
+    AddressBook(Supplier<KvState> state) {
         this.state = state;
     }
 
@@ -54,7 +54,7 @@ final class AddressBook {
 
     /** A leaving host loses its entry before its vote, so Raft still needs its address. */
     private Optional<Entry> entry(String host) {
-        RegistryState now = state.get();
+        KvState now = state.get();
         return now.get(Kind.HOSTS.key(host)).or(() -> now.get(HostDirectory.FORMER + host));
     }
 

@@ -5,11 +5,11 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.launch.NodeAddressFile;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Nodes;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.ops.setup.launch.NodeAddressFile;
+import dev.stardust.vm.state.ClusterState;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -153,7 +153,7 @@ record AddressExchange(ClusterSession session, NodeKeys keys) {
             requireGone(found.host(), before, now);
             note(found.host(), now);
         }
-        return new Named(Picture.of(session.state()).hostName(found.host()));
+        return new Named(ClusterState.of(session.state()).hostName(found.host()));
     }
 
     private static String unconfirmed(String address) {

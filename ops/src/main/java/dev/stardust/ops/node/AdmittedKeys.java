@@ -1,10 +1,10 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.chunk.file.SealedJson;
-import dev.stardust.cluster.registry.Entry;
-import dev.stardust.cluster.registry.RegistryState;
+import dev.stardust.chunk.store.file.SealedJson;
+import dev.stardust.cluster.kv.Entry;
+import dev.stardust.cluster.kv.KvState;
 import dev.stardust.ops.resource.Clusters.Admitted;
-import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.state.Kind;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -45,18 +45,18 @@ final class AdmittedKeys {
     }
 
     /** Returns the id of a key's host; empty text for a node that is joining. */
-    static Optional<String> hostOf(RegistryState state, String key) {
+    static Optional<String> hostOf(KvState state, String key) {
         return state.get(Kind.ADMITTED_KEYS.key(key)).map(Entry::value);
     }
 
-    static boolean isRemoved(RegistryState state, String key) {
+    static boolean isRemoved(KvState state, String key) {
         return hostOf(state, key)
                 .filter(host -> state.get(Kind.REMOVED.key(host)).isPresent())
                 .isPresent();
     }
 
     /** Returns the host of each key that no removal has shut out. */
-    static Map<String, String> keysIn(RegistryState state) {
+    static Map<String, String> keysIn(KvState state) {
         Map<String, String> hosts = new TreeMap<>();
         state.under(Kind.ADMITTED_KEYS.key(""))
                 .forEach(entry -> hosts.put(
@@ -66,7 +66,7 @@ final class AdmittedKeys {
     }
 
     /** @param current whether the node has a majority, so that its state overrules what a single peer has claimed */
-    void update(long generation, RegistryState state, boolean current) throws IOException {
+    void update(long generation, KvState state, boolean current) throws IOException {
         if (hostOf(state, REQUIRED).isPresent()) {
             update(new Admitted(generation, state.revision(), keysIn(state)), current);
         }

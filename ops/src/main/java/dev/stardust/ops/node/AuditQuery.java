@@ -2,11 +2,11 @@ package dev.stardust.ops.node;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.ops.access.AuditLog;
 import dev.stardust.ops.api.Call;
+import dev.stardust.ops.api.access.AuditLog;
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.resource.Tokens;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.state.ClusterState;
 import java.io.IOException;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -31,7 +31,7 @@ record AuditQuery(ClusterSession session, NodeKeys keys, AuditLog log) {
         if (limit < 1 || limit > MAX_LIMIT) {
             throw new ClusterException(ErrorCode.USAGE, "the limit must be from 1 to " + MAX_LIMIT + " records");
         }
-        Picture picture = session.picture();
+        ClusterState state = session.clusterState();
         String query = Stream.of("sinceMs", "untilMs", "token", "limit")
                 .filter(name -> !call.all(name).isEmpty())
                 .map(name -> "&" + name + "=" + ApiClient.escape(call.word(name)))
@@ -39,9 +39,9 @@ record AuditQuery(ClusterSession session, NodeKeys keys, AuditLog log) {
         Map<String, CompletableFuture<Tokens.Audit>> others = new TreeMap<>();
         if (!call.is("local")) {
             new Peers(session, keys)
-                    .others(picture)
+                    .others(state)
                     .forEach((host, address) -> others.put(
-                            picture.hostName(host),
+                            state.hostName(host),
                             Peers.inBackground(() -> keys.client(address).askWith(query, Tokens.AUDIT, null))
                                     .completeOnTimeout(null, TIMEOUT_S, TimeUnit.SECONDS)
                                     .exceptionally(silent -> null)));

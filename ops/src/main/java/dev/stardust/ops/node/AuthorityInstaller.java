@@ -6,8 +6,8 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.security.KeyEnvelope;
 import dev.stardust.cluster.security.TlsStage;
-import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Clusters;
+import dev.stardust.ops.setup.config.Settings;
 import java.io.IOException;
 import java.time.Duration;
 import org.slf4j.Logger;
@@ -98,7 +98,7 @@ final class AuthorityInstaller {
         session.currentMember()
                 .filter(member -> !member.isCutOff())
                 .ifPresent(member ->
-                        member.keepers().rest(time).toCompletableFuture().join());
+                        member.maintenance().rest(time).toCompletableFuture().join());
     }
 
     private void restartSession() {

@@ -1,23 +1,23 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.chunk.file.SealedJson;
+import dev.stardust.chunk.store.file.SealedJson;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
+import dev.stardust.cluster.kv.KvState;
+import dev.stardust.cluster.kv.Op;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.RegistryState;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.cluster.security.JoinToken;
 import dev.stardust.cluster.security.TlsStage;
-import dev.stardust.ops.member.FileWork;
-import dev.stardust.ops.member.Identity;
-import dev.stardust.ops.member.Member;
-import dev.stardust.ops.member.Settings;
+import dev.stardust.ops.api.FileTask;
+import dev.stardust.ops.node.member.NodeRuntime;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Nodes;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.ops.setup.config.Identity;
+import dev.stardust.ops.setup.config.Settings;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Kind;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -67,15 +67,15 @@ final class ClusterRecovery implements AutoCloseable {
 
     /** Starts polling unreachable hosts, to detect a recovery that happened without this node. */
     void watch() {
-        lane.every(POLL_MS, "checking for a recovered cluster", () -> FileWork.done(this::poll));
+        lane.every(POLL_MS, "checking for a recovered cluster", () -> FileTask.done(this::poll));
     }
 
     private Void poll() throws IOException {
-        Member member = session.currentMember().orElse(null);
+        NodeRuntime member = session.currentMember().orElse(null);
         Map<String, String> missed = peers.others();
         boolean hasQuorum = member != null && !member.isCutOff();
         if (hasQuorum) {
-            missed.keySet().removeAll(member.catalog().now().living());
+            missed.keySet().removeAll(member.stateCache().now().living());
         }
         List<Peers.Peer> responding = peers.responding(missed);
         if (!responding.isEmpty() || !hasQuorum) {
@@ -134,7 +134,7 @@ final class ClusterRecovery implements AutoCloseable {
     }
 
     Clusters.Standing status(String asker) {
-        RegistryState state = session.state();
+        KvState state = session.state();
         Identity self = session.identity();
         TlsStage stage = keys.stage();
         return new Clusters.Standing(
@@ -160,9 +160,9 @@ final class ClusterRecovery implements AutoCloseable {
             session.member(); // Throws an error that explains why there is no cluster state.
         }
         session.currentMember()
-                .ifPresent(
-                        member -> member.catalog().shown().toCompletableFuture().join());
-        RegistryState state = session.state();
+                .ifPresent(member ->
+                        member.stateCache().shown().toCompletableFuture().join());
+        KvState state = session.state();
         Clusters.Backup plain = StateEntries.of(state).backup(session.identity().cluster());
         return session.hostKeys().covers(state)
                 ? withEntries(plain, () -> session.hostKeys().encrypt(plain.entries()))
@@ -173,8 +173,8 @@ final class ClusterRecovery implements AutoCloseable {
         return StateEntries.of(withEntries(backup, () -> session.hostKeys().plain(backup.entries())));
     }
 
-    private static Clusters.Backup withEntries(Clusters.Backup backup, FileWork<byte[]> entries) {
-        return new Clusters.Backup(backup.cluster(), backup.revision(), backup.made(), FileWork.done(entries));
+    private static Clusters.Backup withEntries(Clusters.Backup backup, FileTask<byte[]> entries) {
+        return new Clusters.Backup(backup.cluster(), backup.revision(), backup.made(), FileTask.done(entries));
     }
 
     /**
@@ -183,7 +183,7 @@ final class ClusterRecovery implements AutoCloseable {
      */
     void adoptNewAddress() throws IOException, InterruptedException {
         if (!session.hasMovedAlone()
-                || !peers.others(Picture.of(session.state())).isEmpty()) {
+                || !peers.others(ClusterState.of(session.state())).isEmpty()) {
             return;
         }
         Identity self = session.identity();
@@ -223,8 +223,8 @@ final class ClusterRecovery implements AutoCloseable {
         Map<String, String> others = peers.others();
         boolean knowsBetter = isLater(session.state().revision(), self.generation(), source);
         StateEntries saved = entriesOf(source);
-        Picture savedPicture = saved.picture();
-        peers.others(savedPicture)
+        ClusterState savedState = saved.clusterState();
+        peers.others(savedState)
                 .forEach((id, address) -> others.merge(id, address, (own, then) -> knowsBetter ? own : then));
         List<Peers.Peer> living = peers.responding(others);
         if (living.stream().anyMatch(peer -> peer.standing().removed())) {
@@ -241,7 +241,7 @@ final class ClusterRecovery implements AutoCloseable {
                 .orElseGet(() -> StateEntries.of(session.state()));
         String from = request.backup() != null
                 ? "the backup of " + source.made()
-                : ahead.map(peer -> newest.picture().hostName(peer.host())).orElse(settings.name());
+                : ahead.map(peer -> newest.clusterState().hostName(peer.host())).orElse(settings.name());
         Set<String> hosts = new TreeSet<>(Set.of(self.hostId()));
         living.forEach(peer -> hosts.add(peer.host()));
         long generation = ahead.map(peer -> peer.standing().generation()).orElse(self.generation());
@@ -254,7 +254,7 @@ final class ClusterRecovery implements AutoCloseable {
             recreateCluster(
                     self.inGeneration(nextGeneration(self.generation(), living, Instant.now())), last -> parts, living);
             session.member()
-                    .keepers()
+                    .maintenance()
                     .events()
                     .add("cluster", "", "the cluster state was recovered on this host, from " + from);
             if (waits) {
@@ -308,13 +308,12 @@ final class ClusterRecovery implements AutoCloseable {
         }
     }
 
-    private void recreateCluster(
-            Identity next, Function<RegistryState, List<List<Op>>> entries, List<Peers.Peer> living)
+    private void recreateCluster(Identity next, Function<KvState, List<List<Op>>> entries, List<Peers.Peer> living)
             throws IOException, InterruptedException {
         // Suspend fencing first, while a quorum may still exist to record it.
         living.stream().filter(peer -> peer.standing().member()).forEach(peer -> keys.client(peer.address())
                 .ask(Clusters.ADOPT, new Clusters.Keys(null, null)));
-        session.currentMember().filter(member -> !member.isCutOff()).ifPresent(member -> member.keepers()
+        session.currentMember().filter(member -> !member.isCutOff()).ifPresent(member -> member.maintenance()
                 .rest(AuthorityInstaller.FENCING_PAUSE)
                 .toCompletableFuture()
                 .join());
@@ -330,7 +329,7 @@ final class ClusterRecovery implements AutoCloseable {
     private void awaitAll(Set<String> hosts) throws InterruptedException {
         if (!RetryPolicy.POLL
                 .within(Duration.ofNanos(JOINED_WITHIN_NS))
-                .awaitInterruptibly(() -> session.catalog().now().living().containsAll(hosts))) {
+                .awaitInterruptibly(() -> session.stateCache().now().living().containsAll(hosts))) {
             throw new ClusterException(
                     ErrorCode.TIMEOUT,
                     "the cluster state was recovered, but not all hosts have rejoined yet: check 'stardust node"

@@ -1,33 +1,33 @@
 package dev.stardust.ops.node;
 
+import dev.stardust.cluster.kv.Compare;
+import dev.stardust.cluster.kv.KvException;
+import dev.stardust.cluster.kv.KvState;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.cluster.kv.RaftKvStore;
+import dev.stardust.cluster.kv.RaftSettings;
+import dev.stardust.cluster.kv.Txn;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.protocol.ErrorDetail;
-import dev.stardust.cluster.registry.Compare;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.RaftRegistry;
-import dev.stardust.cluster.registry.RaftSettings;
-import dev.stardust.cluster.registry.RegistryException;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.cluster.registry.Txn;
 import dev.stardust.cluster.security.Credentials;
 import dev.stardust.cluster.security.keys.HostKeys;
 import dev.stardust.cluster.security.keys.KeyEntries;
-import dev.stardust.ops.launch.NodeAddressFile;
-import dev.stardust.ops.member.Identity;
-import dev.stardust.ops.member.MasterKeySource;
-import dev.stardust.ops.member.Member;
-import dev.stardust.ops.member.Settings;
-import dev.stardust.ops.member.StoredMembership;
+import dev.stardust.ops.node.member.MasterKeySource;
+import dev.stardust.ops.node.member.NodeRuntime;
 import dev.stardust.ops.resource.Nodes;
-import dev.stardust.vm.actor.Inventory;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.layout.DataLayout;
-import dev.stardust.vm.mirror.host.HostMirrors;
-import dev.stardust.vm.worker.WorkerLauncher;
+import dev.stardust.ops.setup.config.Identity;
+import dev.stardust.ops.setup.config.Settings;
+import dev.stardust.ops.setup.config.StoredMembership;
+import dev.stardust.ops.setup.launch.NodeAddressFile;
+import dev.stardust.vm.host.Inventory;
+import dev.stardust.vm.platform.DataLayout;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.StateCache;
+import dev.stardust.vm.storage.mirror.HostMirrors;
+import dev.stardust.vm.worker.client.WorkerLauncher;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -44,7 +44,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A node's session in its cluster: the local Raft store and the {@link Member} that runs on it. Both are restarted
+ * A node's session in its cluster: the local Raft store and the {@link NodeRuntime} that runs on it. Both are restarted
  * within the process after a join, a recovery or a change of TLS stage. Calls block.
  */
 final class ClusterSession implements AutoCloseable {
@@ -59,8 +59,8 @@ final class ClusterSession implements AutoCloseable {
     private final CompletableFuture<Void> left = new CompletableFuture<>();
     private final Map<String, HostKeys> hostKeys = new ConcurrentHashMap<>();
     private volatile Identity identity;
-    private volatile RaftRegistry registry;
-    private volatile Member member;
+    private volatile RaftKvStore kvStore;
+    private volatile NodeRuntime member;
     private volatile CompletableFuture<Void> memberStarted = new CompletableFuture<>();
     private volatile boolean waitingForQuorum;
     private volatile boolean closed;
@@ -105,7 +105,7 @@ final class ClusterSession implements AutoCloseable {
 
     private DataFingerprint fingerprint() {
         return new DataFingerprint(
-                settings.data(), identity.raftFolder(settings.data()).resolve("fingerprint"), Path.of("/"));
+                settings.data(), identity.raftDirectory(settings.data()).resolve("fingerprint"), Path.of("/"));
     }
 
     boolean needsConfirmation() {
@@ -117,7 +117,7 @@ final class ClusterSession implements AutoCloseable {
         suspicion = DUPLICATE;
         fingerprint().refuse();
         LOG.warn("{}", waitingText());
-        RaftRegistry open = registry;
+        RaftKvStore open = kvStore;
         if (open != null && member == null) {
             open.close();
         }
@@ -207,40 +207,40 @@ final class ClusterSession implements AutoCloseable {
 
     /** Whether this node is the only Raft peer, and the Raft log has another address for it. */
     boolean hasMovedAlone() {
-        RaftRegistry open = registry;
+        RaftKvStore open = kvStore;
         List<RaftSettings.Peer> peers = member == null || open == null ? List.of() : open.peers();
         return peers.size() == 1
                 && peers.get(0).id().equals(identity.peerId())
                 && !peers.get(0).address().equals(address().raft());
     }
 
-    Optional<Member> currentMember() {
+    Optional<NodeRuntime> currentMember() {
         return Optional.ofNullable(member);
     }
 
     Optional<HostMirrors> mirrors() {
-        return currentMember().map(Member::mirrors);
+        return currentMember().map(NodeRuntime::mirrors);
     }
 
     /** Returns the running member's catalog. Waits and fails like {@link #member}. */
-    Catalog catalog() {
-        return member().catalog();
+    StateCache stateCache() {
+        return member().stateCache();
     }
 
     /** Returns the running member's catalog, unless this host's lease has run out. */
-    Optional<Catalog> catalogWithQuorum() {
-        return currentMember().filter(running -> !running.isCutOff()).map(Member::catalog);
+    Optional<StateCache> stateCacheWithQuorum() {
+        return currentMember().filter(running -> !running.isCutOff()).map(NodeRuntime::stateCache);
     }
 
     /** Returns the typed view of {@link #state}. */
-    Picture picture() {
-        return currentMember().map(running -> running.catalog().now()).orElseGet(() -> Picture.of(state()));
+    ClusterState clusterState() {
+        return currentMember().map(running -> running.stateCache().now()).orElseGet(() -> ClusterState.of(state()));
     }
 
     /** Returns the local copy of the cluster state, however stale it is. */
-    RegistryState state() {
-        RaftRegistry open = registry;
-        return open == null ? RegistryState.EMPTY : open.now();
+    KvState state() {
+        RaftKvStore open = kvStore;
+        return open == null ? KvState.EMPTY : open.now();
     }
 
     /** Completes when the node has left its cluster. Fails if it was removed or can no longer take part. */
@@ -252,7 +252,7 @@ final class ClusterSession implements AutoCloseable {
      * Returns the running member. Waits briefly for a node that is starting, because the API listens before the node
      * has rejoined.
      */
-    Member member() {
+    NodeRuntime member() {
         if (member == null && !identity.cluster().isEmpty() && !waitingForQuorum) {
             memberStarted
                     .copy()
@@ -289,7 +289,7 @@ final class ClusterSession implements AutoCloseable {
             }
             if (closed
                     || !(needsConfirmation()
-                            || e.getCause() instanceof RegistryException
+                            || e.getCause() instanceof KvException
                             || e.getCause() instanceof TimeoutException)) {
                 throw e;
             }
@@ -315,7 +315,7 @@ final class ClusterSession implements AutoCloseable {
                 "this host was removed from its cluster by 'stardust node rm', so the data directory " + settings.data()
                         + " can no longer be used. Start a node with an empty data directory (--data), then run"
                         + " 'stardust cluster join'"));
-        RaftRegistry open = registry;
+        RaftKvStore open = kvStore;
         if (open != null && member == null) {
             open.close();
         }
@@ -324,10 +324,10 @@ final class ClusterSession implements AutoCloseable {
     /** Rejoins if the node was waiting for a quorum and there is now a leader. */
     synchronized void retry() throws IOException, InterruptedException {
         if (needsConfirmation()) {
-            if (registry != null) {
+            if (kvStore != null) {
                 stopAndAwaitRecovery();
             }
-        } else if (waitingForQuorum && registry != null && registry.leader().isPresent()) {
+        } else if (waitingForQuorum && kvStore != null && kvStore.leader().isPresent()) {
             try {
                 restart();
             } catch (IOException | RuntimeException e) {
@@ -350,7 +350,7 @@ final class ClusterSession implements AutoCloseable {
      */
     synchronized Identity identityIn(String cluster, long generation) throws IOException {
         Identity next = identity.inCluster(cluster, identity.hostId()).inGeneration(generation);
-        Path raft = next.raftFolder(settings.data());
+        Path raft = next.raftDirectory(settings.data());
         if (Files.exists(raft) && !Files.exists(raft.resolve(next.group().toString()))) {
             Path aside = raft.resolveSibling("abandoned-" + raft.getFileName() + "-" + System.currentTimeMillis());
             Files.move(raft, aside);
@@ -372,11 +372,11 @@ final class ClusterSession implements AutoCloseable {
      * @param others waits until the other nodes have stopped their components; called after this node has stopped
      *     its own
      */
-    synchronized void createCluster(Identity next, Function<RegistryState, List<List<Op>>> entries, Runnable others)
+    synchronized void createCluster(Identity next, Function<KvState, List<List<Op>>> entries, Runnable others)
             throws IOException, InterruptedException {
-        RaftRegistry previous = registry;
+        RaftKvStore previous = kvStore;
         replace(next, RaftSettings::first, others, fresh -> {
-            for (List<Op> part : entries.apply(previous == null ? RegistryState.EMPTY : previous.now())) {
+            for (List<Op> part : entries.apply(previous == null ? KvState.EMPTY : previous.now())) {
                 fresh.commit(new Txn(UUID.randomUUID().toString(), List.of(), part))
                         .toCompletableFuture()
                         .join();
@@ -416,11 +416,11 @@ final class ClusterSession implements AutoCloseable {
     }
 
     private interface RaftSettingsFactory {
-        RaftSettings of(String peerId, String address, UUID group, Path folder);
+        RaftSettings of(String peerId, String address, UUID group, Path directory);
     }
 
     private interface RaftInitializer {
-        void into(RaftRegistry fresh) throws InterruptedException;
+        void into(RaftKvStore fresh) throws InterruptedException;
     }
 
     /**
@@ -448,27 +448,27 @@ final class ClusterSession implements AutoCloseable {
         identity = next;
         suspicion = null; // Only a restore by the operator brings a suspected copy here.
         try {
-            startMember(registry);
+            startMember(kvStore);
         } catch (IOException | RuntimeException e) {
             waitForMajority();
             throw e;
         }
     }
 
-    private RaftRegistry open(Identity as, RaftSettingsFactory how, boolean existing) throws IOException {
+    private RaftKvStore open(Identity as, RaftSettingsFactory how, boolean existing) throws IOException {
         if (closed) {
             throw new IOException("the node is shutting down");
         }
-        RaftSettings raft = how.of(as.peerId(), address().raft(), as.group(), as.raftFolder(settings.data()));
+        RaftSettings raft = how.of(as.peerId(), address().raft(), as.group(), as.raftDirectory(settings.data()));
         credentials = keys.credentials();
-        registry = RaftRegistry.start(existing ? raft.existing() : raft, credentials, hostKeys(as.cluster()));
-        registry.useAddresses(peer -> addresses.find(peer).map(HostAddress::raft));
-        return registry;
+        kvStore = RaftKvStore.start(existing ? raft.existing() : raft, credentials, hostKeys(as.cluster()));
+        kvStore.useAddresses(peer -> addresses.find(peer).map(HostAddress::raft));
+        return kvStore;
     }
 
-    private void startMember(RaftRegistry open) throws IOException, InterruptedException {
+    private void startMember(RaftKvStore open) throws IOException, InterruptedException {
         try {
-            member = Member.start(
+            member = NodeRuntime.start(
                     settings,
                     identity,
                     open,
@@ -478,7 +478,7 @@ final class ClusterSession implements AutoCloseable {
                     hostKeys(),
                     new Peers(this, keys)::respondsAsOld);
         } finally {
-            registry = member == null ? null : open; // A member that fails to start has closed the store.
+            kvStore = member == null ? null : open; // A member that fails to start has closed the store.
         }
         KeyEntries.id(open.now()).ifPresent(hostKeys()::repairMark);
         obstacle = null;
@@ -486,8 +486,8 @@ final class ClusterSession implements AutoCloseable {
             fingerprint().accept();
         }
         if (formerAddress != null) {
-            NodeAddressFile.replace(identity.raftFolder(settings.data()), AddressBook.api(address()));
-            member.keepers().events().add("host", settings.name(), "its " + addressChange(formerAddress));
+            NodeAddressFile.replace(identity.raftDirectory(settings.data()), AddressBook.api(address()));
+            member.maintenance().events().add("host", settings.name(), "its " + addressChange(formerAddress));
             formerAddress = null;
         }
         var unused = member.left().thenRun(() -> left.complete(null));
@@ -496,16 +496,16 @@ final class ClusterSession implements AutoCloseable {
     }
 
     private void stopComponents() {
-        Member was = member;
+        NodeRuntime was = member;
         memberStarted = memberStarted.isDone() ? new CompletableFuture<>() : memberStarted;
         waitingForQuorum = false;
         member = null;
         if (was != null) {
             was.close();
-        } else if (registry != null) {
-            registry.close();
+        } else if (kvStore != null) {
+            kvStore.close();
         }
-        registry = null;
+        kvStore = null;
     }
 
     @Override

@@ -1,7 +1,7 @@
 package dev.stardust.ops.node;
 
 import dev.stardust.cluster.file.AtomicWrite;
-import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.platform.DataLayout;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

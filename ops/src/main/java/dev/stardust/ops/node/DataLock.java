@@ -2,8 +2,8 @@ package dev.stardust.ops.node;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.ops.launch.DataDirectory;
-import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.ops.setup.launch.DataDirectory;
+import dev.stardust.vm.platform.DataLayout;
 import java.io.IOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;

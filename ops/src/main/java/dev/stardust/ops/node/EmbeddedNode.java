@@ -2,13 +2,13 @@ package dev.stardust.ops.node;
 
 import dev.stardust.hypervisor.libc.SelfTest;
 import dev.stardust.ops.api.Call;
-import dev.stardust.ops.member.Identity;
-import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Operation;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.layout.DataLayout;
-import dev.stardust.vm.worker.InProcessWorkers;
+import dev.stardust.ops.setup.config.Identity;
+import dev.stardust.ops.setup.config.Settings;
+import dev.stardust.vm.platform.DataLayout;
+import dev.stardust.vm.state.StateCache;
+import dev.stardust.vm.worker.client.InProcessWorkers;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.HashMap;
@@ -60,8 +60,8 @@ public final class EmbeddedNode implements AutoCloseable {
     }
 
     /** Returns the typed view of the cluster state. */
-    public Catalog catalog() {
-        return service.member().catalog();
+    public StateCache stateCache() {
+        return service.member().stateCache();
     }
 
     NodeService service() {

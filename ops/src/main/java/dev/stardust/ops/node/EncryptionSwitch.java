@@ -1,33 +1,33 @@
 package dev.stardust.ops.node;
 
+import dev.stardust.cluster.kv.Change;
+import dev.stardust.cluster.kv.KvState;
+import dev.stardust.cluster.kv.KvStore;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.cluster.kv.StateCipher;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.Registry;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.cluster.registry.StateCipher;
 import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.cluster.security.KeyEnvelope;
 import dev.stardust.cluster.security.keys.HostKeys;
 import dev.stardust.cluster.security.keys.KeyEntries;
 import dev.stardust.hypervisor.libc.HostSystem;
+import dev.stardust.ops.api.FileTask;
 import dev.stardust.ops.api.JobTracker;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.member.FileWork;
-import dev.stardust.ops.member.IncompleteHost;
-import dev.stardust.ops.member.MasterKeySource;
-import dev.stardust.ops.member.Member;
-import dev.stardust.ops.member.Settings;
+import dev.stardust.ops.cluster.IncompleteHost;
+import dev.stardust.ops.node.member.MasterKeySource;
+import dev.stardust.ops.node.member.NodeRuntime;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Encryption;
 import dev.stardust.ops.resource.Encryption.ClusterProgress;
 import dev.stardust.ops.resource.Encryption.HostProgress;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Operation;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.ops.setup.config.Settings;
+import dev.stardust.vm.state.ClusterState;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
@@ -89,7 +89,8 @@ final class EncryptionSwitch {
 
     private synchronized void switchAll(String recoveryKey, Consumer<ClusterProgress> listener)
             throws IOException, InterruptedException {
-        Picture picture = session.catalog().current().toCompletableFuture().join();
+        ClusterState clusterState =
+                session.stateCache().current().toCompletableFuture().join();
         requireNoProblem("cannot encrypt the cluster", status(), host -> !isOn(host));
         if (recoveryKey != null) {
             adopt(recoveryKey);
@@ -100,7 +101,7 @@ final class EncryptionSwitch {
                     "cannot encrypt the cluster: without a recovery key, losing the master key would lose all"
                             + " data. Run 'stardust cluster export-key FILE' first");
         }
-        Set<String> hosts = picture.hosts().keySet();
+        Set<String> hosts = clusterState.hosts().keySet();
         start(hosts);
         try (FencingPause pause = fencingPause()) {
             for (String host : hosts) {
@@ -136,12 +137,12 @@ final class EncryptionSwitch {
     /** Makes the leader encrypt the Raft log. A peer without the key could no longer follow it. */
     private void start(Set<String> hosts) throws InterruptedException {
         HOST_WAIT.awaitInterruptibly(() -> KeyEntries.holders(session.state()).containsAll(hosts));
-        Member member = session.member();
+        NodeRuntime member = session.member();
         change(state -> {
-            Picture now = member.catalog().now();
+            ClusterState now = member.stateCache().now();
             if (!KeyEntries.holders(state).containsAll(hosts)
                     || !hosts.containsAll(now.hosts().keySet())
-                    || !IncompleteHost.all(now, member.registry().peers()).isEmpty()) {
+                    || !IncompleteHost.all(now, member.kvStore().peers()).isEmpty()) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT,
                         "cannot encrypt the cluster: a host is joining, or has not stored the cluster key. Check"
@@ -151,15 +152,15 @@ final class EncryptionSwitch {
         });
     }
 
-    private void change(Function<RegistryState, Op> write) {
-        Registry registry = session.member().registry();
-        registry.change(
+    private void change(Function<KvState, Op> write) {
+        KvStore kvStore = session.member().kvStore();
+        kvStore.change(
                         "encrypting the cluster",
                         state -> new Change<>(
                                 List.of(state.unchanged(KeyEntries.ID), state.unchanged(StateCipher.ENTRY)),
                                 List.of(write.apply(state)),
                                 null))
-                .thenCompose(done -> registry.current())
+                .thenCompose(done -> kvStore.current())
                 .toCompletableFuture()
                 .join();
     }
@@ -203,17 +204,17 @@ final class EncryptionSwitch {
     }
 
     private Encryption.SealedKey export(String offer) {
-        Member member = session.member();
+        NodeRuntime member = session.member();
         if (KeyEntries.id(session.state()).isEmpty()) {
             // A host without a master key would write the new key to its disk in plain text.
             requireNoProblem("cannot create the cluster key", status(), host -> host.masterKey() == null);
         }
         return new Encryption.SealedKey(
-                FileWork.done(() -> KeyEnvelope.sealKey(member.keyStore().export(), String.valueOf(offer))));
+                FileTask.done(() -> KeyEnvelope.sealKey(member.keyStore().export(), String.valueOf(offer))));
     }
 
     private Named adopt(String recoveryKey) {
-        return confirmExport(FileWork.done(() -> {
+        return confirmExport(FileTask.done(() -> {
             byte[] key = String.valueOf(recoveryKey).getBytes(StandardCharsets.US_ASCII);
             session.member().keyStore().adopt(key);
             return HostKeys.idOf(key);
@@ -234,7 +235,7 @@ final class EncryptionSwitch {
     }
 
     private ClusterProgress askAll(Operation<Void, HostProgress> operation, Supplier<HostProgress> here) {
-        List<CompletableFuture<HostProgress>> asked = session.catalog().now().hosts().keySet().stream()
+        List<CompletableFuture<HostProgress>> asked = session.stateCache().now().hosts().keySet().stream()
                 .map(host -> Peers.inBackground(() -> ask(host, operation, here)))
                 .toList();
         List<HostProgress> hosts = asked.stream()
@@ -242,7 +243,7 @@ final class EncryptionSwitch {
                 .sorted(Comparator.comparing(HostProgress::name))
                 .toList();
         Set<String> states = hosts.stream().map(HostProgress::state).collect(Collectors.toSet());
-        RegistryState state = session.state();
+        KvState state = session.state();
         String overall = Encryption.CONVERTING;
         if (!KeyEntries.isEncryptionStarted(state) && hosts.stream().noneMatch(EncryptionSwitch::isOn)) {
             overall = Encryption.OFF;
@@ -255,36 +256,36 @@ final class EncryptionSwitch {
     }
 
     private Map<String, String> others() {
-        return new Peers(session, keys).others(session.catalog().now());
+        return new Peers(session, keys).others(session.stateCache().now());
     }
 
     /** Reports a failure as the host's problem. */
     private HostProgress ask(String host, Operation<Void, HostProgress> operation, Supplier<HostProgress> here) {
-        Picture picture = session.catalog().now();
+        ClusterState clusterState = session.stateCache().now();
         try {
             return host.equals(session.identity().hostId())
                     ? here.get()
                     : keys.client(others().get(host)).ask(operation, null);
         } catch (CliException | ClusterException e) {
             String problem = e.getMessage();
-            if (!picture.living().contains(host)) {
-                problem = "the node is down: start it, or run 'stardust node rm " + picture.hostName(host) + "'";
+            if (!clusterState.living().contains(host)) {
+                problem = "the node is down: start it, or run 'stardust node rm " + clusterState.hostName(host) + "'";
 
             } else if (e instanceof CliException && e.getCause() instanceof IOException) {
                 problem = "the node does not respond: make sure that it is running and reachable";
             }
             return new HostProgress(
-                    picture.hostName(host), Encryption.UNKNOWN, null, null, null, null, problem, List.of());
+                    clusterState.hostName(host), Encryption.UNKNOWN, null, null, null, null, problem, List.of());
         }
     }
 
     private HostProgress hostStatus() {
-        return FileWork.done(session.member().encryption()::progress);
+        return FileTask.done(session.member().encryption()::progress);
     }
 
     private HostProgress rotateHost() {
-        Member member = session.member();
-        return FileWork.done(() -> {
+        NodeRuntime member = session.member();
+        return FileTask.done(() -> {
             session.hostKeys().useMasterKeys(new MasterKeySource(settings).read());
             return member.encryption().progress();
         });

@@ -1,9 +1,9 @@
 package dev.stardust.ops.node;
 
+import dev.stardust.cluster.kv.Change;
+import dev.stardust.cluster.kv.Op;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.security.JoinToken;
 import dev.stardust.ops.apiclient.ApiClient;
@@ -11,9 +11,9 @@ import dev.stardust.ops.apiclient.SocketOwners;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.setup.HostAddresses;
-import dev.stardust.vm.catalog.JoinTokenEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.JoinTokenEntry;
+import dev.stardust.vm.state.Kind;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.UnknownHostException;
@@ -56,12 +56,12 @@ record JoinTokens(ClusterSession session, NodeKeys keys, KeySync sync) {
             throw new ClusterException(ErrorCode.USAGE, "a join token can have 1 to " + MAX_USES + " uses");
         }
         JoinToken token = JoinToken.random(authority(), now.plusSeconds(life));
-        change("creating a join token", picture -> {
-            List<Op> ops = picture.all(Kind.JOIN_TOKENS).entrySet().stream()
+        change("creating a join token", state -> {
+            List<Op> ops = state.all(Kind.JOIN_TOKENS).entrySet().stream()
                     .filter(stored -> stored.getValue().untilS() <= now.getEpochSecond())
                     .map(stored -> Kind.JOIN_TOKENS.delete(stored.getKey()))
                     .collect(Collectors.toCollection(ArrayList::new));
-            if (picture.all(Kind.JOIN_TOKENS).size() - ops.size() >= MAX_STORED) {
+            if (state.all(Kind.JOIN_TOKENS).size() - ops.size() >= MAX_STORED) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
                         "the cluster has " + MAX_STORED + " join tokens, which is the limit: wait until some expire");
@@ -80,10 +80,8 @@ record JoinTokens(ClusterSession session, NodeKeys keys, KeySync sync) {
         } else if (!stored) {
             throw invalid(); // Anybody can send this request, so it must not cause a transaction.
         } else {
-            change(
-                    "using a join token",
-                    picture -> use(picture, token, Objects.requireNonNullElse(request.hostKey(), "")));
-            session.catalog().current().toCompletableFuture().join();
+            change("using a join token", state -> use(state, token, Objects.requireNonNullElse(request.hostKey(), "")));
+            session.stateCache().current().toCompletableFuture().join();
             sync.run();
         }
         return new Clusters.Keys(
@@ -91,17 +89,16 @@ record JoinTokens(ClusterSession session, NodeKeys keys, KeySync sync) {
     }
 
     /** A node that repeats a failed join does not use the token again. Once it has joined, its key is public and proves nothing. */
-    private Change<Void> use(Picture picture, JoinToken token, String key) {
-        JoinTokenEntry entry = picture.find(Kind.JOIN_TOKENS, token.id()).orElseThrow(JoinTokens::invalid);
+    private Change<Void> use(ClusterState state, JoinToken token, String key) {
+        JoinTokenEntry entry = state.find(Kind.JOIN_TOKENS, token.id()).orElseThrow(JoinTokens::invalid);
         boolean again = !key.isEmpty()
                 && entry.usedBy().contains(key)
-                && picture.find(Kind.ADMITTED_KEYS, key).orElse("").isEmpty();
+                && state.find(Kind.ADMITTED_KEYS, key).orElse("").isEmpty();
         if (entry.untilS() <= Instant.now().getEpochSecond()
                 || (!again && entry.usedBy().size() >= entry.uses())) {
             throw invalid();
         }
-        boolean required =
-                picture.find(Kind.ADMITTED_KEYS, AdmittedKeys.REQUIRED).isPresent();
+        boolean required = state.find(Kind.ADMITTED_KEYS, AdmittedKeys.REQUIRED).isPresent();
         if (!key.matches(required ? "[0-9a-f]{64}" : "([0-9a-f]{64})?")) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
@@ -122,16 +119,16 @@ record JoinTokens(ClusterSession session, NodeKeys keys, KeySync sync) {
                             Stream.concat(entry.usedBy().stream(), Stream.of(key))
                                     .toList())));
         }
-        if (required && picture.find(Kind.ADMITTED_KEYS, key).orElse("").isEmpty()) {
+        if (required && state.find(Kind.ADMITTED_KEYS, key).orElse("").isEmpty()) {
             String lease = "enrol-" + key;
             ops.addAll(
                     List.of(new Op.LeaseRenew(lease, JOINING_MS), new Op.Put(Kind.ADMITTED_KEYS.key(key), "", lease)));
         }
-        return new Change<>(List.of(picture.unchanged(Kind.JOIN_TOKENS, token.id())), ops, null);
+        return new Change<>(List.of(state.unchanged(Kind.JOIN_TOKENS, token.id())), ops, null);
     }
 
-    private void change(String what, Function<Picture, Change<Void>> decide) {
-        session.catalog().change(what, decide).toCompletableFuture().join();
+    private void change(String what, Function<ClusterState, Change<Void>> decide) {
+        session.stateCache().change(what, decide).toCompletableFuture().join();
     }
 
     private static ClusterException invalid() {

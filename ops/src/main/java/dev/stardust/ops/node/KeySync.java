@@ -2,18 +2,18 @@ package dev.stardust.ops.node;
 
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
+import dev.stardust.cluster.kv.Compare;
+import dev.stardust.cluster.kv.KvState;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.cluster.kv.RaftKvStore;
+import dev.stardust.cluster.kv.Txn;
 import dev.stardust.cluster.membership.HostDirectory;
-import dev.stardust.cluster.registry.Compare;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.RaftRegistry;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.cluster.registry.Txn;
+import dev.stardust.ops.api.FileTask;
 import dev.stardust.ops.host.Liveness;
-import dev.stardust.ops.member.FileWork;
-import dev.stardust.ops.member.Identity;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.CredentialsEntry;
-import dev.stardust.vm.catalog.Kind;
+import dev.stardust.ops.setup.config.Identity;
+import dev.stardust.vm.state.CredentialsEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.StateCache;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -34,7 +34,7 @@ final class KeySync implements AutoCloseable {
     private static final long LEAVE_NS = TimeUnit.SECONDS.toNanos(20);
 
     /** The cluster state as one member sees it. */
-    record Cluster(String hostId, RaftRegistry registry, Catalog catalog, Liveness liveness) {}
+    record Cluster(String hostId, RaftKvStore kvStore, StateCache stateCache, Liveness liveness) {}
 
     private final Supplier<Identity> identity;
     private final Supplier<Optional<Cluster>> current;
@@ -44,26 +44,26 @@ final class KeySync implements AutoCloseable {
     /** Since when each key has belonged to a host that has left. */
     private final Map<String, Long> leftNs = new HashMap<>();
 
-    private RegistryState adopted;
+    private KvState adopted;
     private CompletableFuture<?> writing = CompletableFuture.completedFuture(null);
 
     KeySync(Supplier<Identity> identity, NodeKeys keys, Supplier<Optional<Cluster>> current) {
         this.identity = identity;
         this.current = current;
         this.keys = keys;
-        lane.every(POLL_MS, "updating this node's keys", () -> FileWork.done(this::run));
+        lane.every(POLL_MS, "updating this node's keys", () -> FileTask.done(this::run));
     }
 
     /** Adopts what the local cluster state has, and starts writing what it lacks. A failed write is repeated by a later call. */
     synchronized Void run() throws IOException {
         long generation = identity.get().generation(); // Read first: a recovery stops the member before it changes.
         Cluster cluster = current.get().orElse(null);
-        RegistryState state = cluster == null ? null : cluster.registry().now();
+        KvState state = cluster == null ? null : cluster.kvStore().now();
         if (state == null || (state.equals(adopted) && leftNs.isEmpty())) {
             return null;
         }
         keys.admitted.update(generation, state, !cluster.liveness().isCutOff());
-        Optional<CredentialsEntry> carried = cluster.catalog().now().find(Kind.CREDENTIALS, CredentialsEntry.NAME);
+        Optional<CredentialsEntry> carried = cluster.stateCache().now().find(Kind.CREDENTIALS, CredentialsEntry.NAME);
         if (carried.isPresent()) {
             keys.rotate(carried.get());
         }
@@ -81,7 +81,7 @@ final class KeySync implements AutoCloseable {
                             Kind.CREDENTIALS.key(CredentialsEntry.NAME), Kind.ADMITTED_KEYS.key(AdmittedKeys.REQUIRED))
                     .map(state::unchanged)
                     .toList();
-            writing = cluster.registry()
+            writing = cluster.kvStore()
                     .commit(new Txn(UUID.randomUUID().toString(), unchanged, ops))
                     .toCompletableFuture();
         }
@@ -89,7 +89,7 @@ final class KeySync implements AutoCloseable {
     }
 
     /** Binds this host's key, and only that, to its id. Deletes the keys of hosts that have left. */
-    private List<Op> keyChanges(String self, RegistryState state) throws IOException {
+    private List<Op> keyChanges(String self, KvState state) throws IOException {
         String own = keys.hostKey().fingerprint();
         Map<String, String> hosts = AdmittedKeys.keysIn(state);
         List<Op> ops = new ArrayList<>();

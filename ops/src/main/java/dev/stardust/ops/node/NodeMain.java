@@ -1,16 +1,16 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.chunk.file.DamagedFileException;
 import dev.stardust.chunk.http.Proxies;
 import dev.stardust.chunk.manifest.ScratchFile;
+import dev.stardust.chunk.store.file.DamagedFileException;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.ShutdownHook;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.ops.launch.Lifeline;
-import dev.stardust.ops.member.Settings;
 import dev.stardust.ops.setup.NodeConfig;
-import dev.stardust.vm.worker.WorkerLauncher;
+import dev.stardust.ops.setup.config.Settings;
+import dev.stardust.ops.setup.launch.Lifeline;
+import dev.stardust.vm.worker.client.WorkerLauncher;
 import java.io.IOException;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;

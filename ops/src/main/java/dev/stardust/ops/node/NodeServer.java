@@ -5,17 +5,17 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.hypervisor.libc.SelfTest;
 import dev.stardust.ops.api.ApiServer;
-import dev.stardust.ops.launch.NodeAddressFile;
-import dev.stardust.ops.launch.TokenFile;
-import dev.stardust.ops.member.Departures;
-import dev.stardust.ops.member.Identity;
-import dev.stardust.ops.member.Settings;
-import dev.stardust.ops.member.StartSpace;
-import dev.stardust.ops.metrics.NodeMetrics;
+import dev.stardust.ops.node.member.HostRemover;
+import dev.stardust.ops.node.member.StartSpace;
+import dev.stardust.ops.node.metrics.NodeMetrics;
 import dev.stardust.ops.setup.NodeConfig;
+import dev.stardust.ops.setup.config.Identity;
+import dev.stardust.ops.setup.config.Settings;
+import dev.stardust.ops.setup.launch.NodeAddressFile;
+import dev.stardust.ops.setup.launch.TokenFile;
 import dev.stardust.ops.upgrade.OldWorkers;
-import dev.stardust.vm.layout.DataLayout;
-import dev.stardust.vm.worker.WorkerLauncher;
+import dev.stardust.vm.platform.DataLayout;
+import dev.stardust.vm.worker.client.WorkerLauncher;
 import java.io.IOException;
 import java.nio.file.Files;
 import org.slf4j.Logger;
@@ -40,7 +40,7 @@ final class NodeServer implements AutoCloseable {
                             + ": its path contains a comma. Choose another one with --data");
         }
         lock = DataLock.take(settings.data());
-        Departures.requireNotLeft(settings.data());
+        HostRemover.requireNotLeft(settings.data());
         OldWorkers.requireNone(settings.data());
         StartSpace.require(settings.data());
         Identity identity = Identity.loadAndUpgrade(settings.data(), settings.name());
@@ -50,7 +50,7 @@ final class NodeServer implements AutoCloseable {
         service = new NodeService(settings, identity, token, launcher);
         NodeMetrics metrics = service.createMetrics();
         Measurements.sendTo(metrics);
-        api = new ApiServer(service.routes(), service.door(), metrics);
+        api = new ApiServer(service.routes(), service.auth(), metrics);
         new NodeConfig(settings).addressProblem().ifPresent(problem -> {
             throw new ClusterException(ErrorCode.REFUSED, problem);
         });

@@ -4,19 +4,18 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.security.Credentials;
-import dev.stardust.ops.access.AuditLog;
-import dev.stardust.ops.access.TokenService;
-import dev.stardust.ops.api.Door;
+import dev.stardust.ops.api.ApiAuth;
 import dev.stardust.ops.api.JobTracker;
 import dev.stardust.ops.api.MetricsToken;
 import dev.stardust.ops.api.Routes;
-import dev.stardust.ops.backup.ScheduledBackups;
-import dev.stardust.ops.deployment.CloneExpiry;
-import dev.stardust.ops.member.Identity;
-import dev.stardust.ops.member.Member;
-import dev.stardust.ops.member.Settings;
-import dev.stardust.ops.metrics.GaugeWiring;
-import dev.stardust.ops.metrics.NodeMetrics;
+import dev.stardust.ops.api.access.AuditLog;
+import dev.stardust.ops.api.access.TokenService;
+import dev.stardust.ops.cluster.backup.ScheduledBackups;
+import dev.stardust.ops.node.member.NodeRuntime;
+import dev.stardust.ops.node.metrics.GaugeWiring;
+import dev.stardust.ops.node.metrics.NodeMetrics;
+import dev.stardust.ops.node.routes.MemberRoutes;
+import dev.stardust.ops.node.routes.ServiceWiring;
 import dev.stardust.ops.resource.Checks;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Named;
@@ -24,13 +23,14 @@ import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Nodes.Made;
 import dev.stardust.ops.resource.Nodes.Self;
 import dev.stardust.ops.resource.Tokens;
-import dev.stardust.ops.routes.MemberRoutes;
-import dev.stardust.ops.routes.ServiceWiring;
 import dev.stardust.ops.setup.HostChecks;
-import dev.stardust.vm.actor.Hypervisors;
-import dev.stardust.vm.catalog.ClusterSetting;
-import dev.stardust.vm.selftest.SelfTestResult;
-import dev.stardust.vm.worker.WorkerLauncher;
+import dev.stardust.ops.setup.config.Identity;
+import dev.stardust.ops.setup.config.Settings;
+import dev.stardust.ops.workload.deployment.CloneExpiry;
+import dev.stardust.vm.host.service.Hypervisors;
+import dev.stardust.vm.machine.selftest.SelfTestResult;
+import dev.stardust.vm.state.ClusterSetting;
+import dev.stardust.vm.worker.client.WorkerLauncher;
 import java.io.IOException;
 import java.time.Clock;
 import java.time.Duration;
@@ -58,7 +58,7 @@ final class NodeService implements AutoCloseable {
     private final AuthorityInstaller installer;
     private final KeySync keySync;
     private final JoinTokens joinTokens;
-    private final Door door;
+    private final ApiAuth auth;
     private final EncryptionSwitch encryption;
     private final ScheduledBackups backups;
     private final CloneExpiry cloneExpiry;
@@ -82,12 +82,12 @@ final class NodeService implements AutoCloseable {
         encryption.addTo(routes);
         AuditLog audit = new AuditLog(settings.data().resolve("audit"), Clock.systemUTC(), () -> session.currentMember()
                 .map(member -> Integer.parseInt(
-                        ClusterSetting.AUDIT_DAYS.in(member.catalog().now())))
+                        ClusterSetting.AUDIT_DAYS.in(member.stateCache().now())))
                 .orElse(0));
-        door = new NodeDoor(settings, keys, session, audit);
+        auth = new NodeAuth(settings, keys, session, audit);
         keySync = new KeySync(session::identity, keys, () -> session.currentMember()
                 .map(member -> new KeySync.Cluster(
-                        member.identity().hostId(), member.registry(), member.catalog(), member.liveness())));
+                        member.identity().hostId(), member.kvStore(), member.stateCache(), member.liveness())));
         joinTokens = new JoinTokens(session, keys, keySync);
         addAccessRoutes(audit);
         Named self = new Named(settings.name());
@@ -149,7 +149,7 @@ final class NodeService implements AutoCloseable {
 
     private void addAccessRoutes(AuditLog audit) {
         TokenService tokens =
-                new TokenService(() -> member().catalog(), () -> member().tlsStage(), () -> keys.authority()
+                new TokenService(() -> member().stateCache(), () -> member().tlsStage(), () -> keys.authority()
                         .fingerprint());
         KeyChanges changes =
                 new KeyChanges(session, keys, keySync, () -> session.member().tlsStage());
@@ -177,8 +177,8 @@ final class NodeService implements AutoCloseable {
                 new GaugeWiring(() -> resuming ? Optional.empty() : session.currentMember()));
     }
 
-    Door door() {
-        return door;
+    ApiAuth auth() {
+        return auth;
     }
 
     /** Rejoins the node's cluster, if it belongs to one. Without a quorum, the node keeps waiting in the background. */
@@ -218,7 +218,7 @@ final class NodeService implements AutoCloseable {
 
     private Self self() {
         Identity identity = session.identity();
-        Member now = resuming ? null : session.currentMember().orElse(null);
+        NodeRuntime now = resuming ? null : session.currentMember().orElse(null);
         String state = now != null ? "member" : starting || !identity.cluster().isEmpty() ? "starting" : "standby";
         return new Self(
                 identity.hostId(),
@@ -350,7 +350,7 @@ final class NodeService implements AutoCloseable {
         return member().identity().generation();
     }
 
-    Member member() {
+    NodeRuntime member() {
         session.member(); // A request may arrive before the node starts to resume.
         if (resuming) {
             resumed.copy()

@@ -3,12 +3,12 @@ package dev.stardust.ops.node;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ErrorDetail;
+import dev.stardust.ops.api.FileTask;
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.member.FileWork;
-import dev.stardust.ops.member.Identity;
 import dev.stardust.ops.resource.Clusters;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.ops.setup.config.Identity;
+import dev.stardust.vm.state.ClusterState;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -21,26 +21,26 @@ import java.util.function.Supplier;
  * Queries the other nodes of the cluster over HTTP, which works even when Raft and the actor system are down. Calls
  * block.
  */
-record Peers(ClusterSession seat, NodeKeys keys) {
+record Peers(ClusterSession session, NodeKeys keys) {
     private static final long ANSWER_S = 6;
 
     /** A node that responded. */
     record Peer(String host, String address, Clusters.Standing standing) {}
 
     /** Returns the API addresses of the other hosts, by host id. */
-    Map<String, String> others(Picture picture) {
+    Map<String, String> others(ClusterState state) {
         Map<String, String> all = new TreeMap<>();
-        picture.hosts()
+        state.hosts()
                 .forEach((id, host) ->
                         all.put(id, host.address().host() + ":" + host.address().httpPort()));
-        all.remove(seat.identity().hostId());
+        all.remove(session.identity().hostId());
         return all;
     }
 
     /** Like {@link #others(Picture)} for this node's cluster state, with the new addresses that are not registered yet. */
     Map<String, String> others() {
-        Map<String, String> all = seat.addresses().all();
-        all.remove(seat.identity().hostId());
+        Map<String, String> all = session.addresses().all();
+        all.remove(session.identity().hostId());
         return all;
     }
 
@@ -51,7 +51,7 @@ record Peers(ClusterSession seat, NodeKeys keys) {
 
     /** Returns the hosts that respond to the given clients with the expected host id and cluster. */
     List<Peer> responding(Map<String, String> hosts, Function<String, ApiClient> clients) {
-        Identity self = seat.identity();
+        Identity self = session.identity();
         List<CompletableFuture<Peer>> asked = hosts.entrySet().stream()
                 .map(host -> inBackground(() -> new Peer(
                                 host.getKey(),
@@ -68,8 +68,8 @@ record Peers(ClusterSession seat, NodeKeys keys) {
                         && self.cluster().equals(peer.standing().cluster()))
                 .toList();
         // A node that was down may not know the keys of the hosts that it must follow.
-        if (seat.catalogWithQuorum().isEmpty()) {
-            found.forEach(peer -> FileWork.done(() -> {
+        if (session.stateCacheWithQuorum().isEmpty()) {
+            found.forEach(peer -> FileTask.done(() -> {
                 keys.admitted.update(peer.standing().admitted());
                 return null;
             }));
@@ -80,7 +80,7 @@ record Peers(ClusterSession seat, NodeKeys keys) {
     /** Returns whether a node of 0.3 or earlier responds at an address. 0.1a lacks the request, and the others omit the addresses. */
     boolean respondsAsOld(String address) {
         return inBackground(() -> keys.client(address)
-                                .askWith("host=" + seat.identity().hostId(), Clusters.STANDING, null)
+                                .askWith("host=" + session.identity().hostId(), Clusters.STANDING, null)
                                 .addresses()
                         == null)
                 .completeOnTimeout(false, ANSWER_S, TimeUnit.SECONDS)
@@ -95,7 +95,7 @@ record Peers(ClusterSession seat, NodeKeys keys) {
                 ? new Peer(
                         host.getKey(),
                         host.getValue(),
-                        new Clusters.Standing(host.getKey(), seat.identity().cluster(), 0, 0, false, true))
+                        new Clusters.Standing(host.getKey(), session.identity().cluster(), 0, 0, false, true))
                 : null;
     }
 

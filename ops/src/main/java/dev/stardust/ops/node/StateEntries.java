@@ -2,23 +2,23 @@ package dev.stardust.ops.node;
 
 import com.fasterxml.jackson.core.type.TypeReference;
 import dev.stardust.chunk.s3.BucketState;
+import dev.stardust.cluster.kv.KvState;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.cluster.kv.Txn;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.cluster.registry.Txn;
 import dev.stardust.cluster.security.keys.KeyEntries;
-import dev.stardust.ops.backup.RestoredClones;
+import dev.stardust.ops.cluster.backup.RestoredClones;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Clusters;
-import dev.stardust.vm.actor.Inventory;
-import dev.stardust.vm.catalog.ClusterSetting;
-import dev.stardust.vm.catalog.DiskReplicas;
-import dev.stardust.vm.catalog.GuardEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Mirrors;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.ReadOnlyCopy;
+import dev.stardust.vm.host.Inventory;
+import dev.stardust.vm.state.ClusterSetting;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.DiskReplicas;
+import dev.stardust.vm.state.GuardEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.Mirrors;
+import dev.stardust.vm.state.ReadOnlyCopy;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -56,7 +56,7 @@ record StateEntries(Map<String, String> values, long revision) {
     /** How long failover waits for a host that was expected to join the recovered cluster. */
     private static final long GATHER_MS = 30_000;
 
-    static StateEntries of(RegistryState state) {
+    static StateEntries of(KvState state) {
         Map<String, String> values = new TreeMap<>();
         state.under("").stream()
                 .filter(entry ->
@@ -141,10 +141,10 @@ record StateEntries(Map<String, String> values, long revision) {
      * of a later state. Routers come only from that state, because a new host may have the slot of a departed one.
      */
     StateEntries withUpkeepOf(StateEntries later) {
-        Picture picture = later.picture();
+        ClusterState clusterState = later.clusterState();
         // Without its entry, the new host would create the VM from its images instead of its replicas.
-        Set<String> failovers = picture.all(Kind.GUARDS).keySet().stream()
-                .filter(vm -> GuardEntry.isDue(picture, vm))
+        Set<String> failovers = clusterState.all(Kind.GUARDS).keySet().stream()
+                .filter(vm -> GuardEntry.isDue(clusterState, vm))
                 .map(Kind.GUARDS::key)
                 .collect(Collectors.toSet());
         // A recreated deployment restarts its revision numbers, and a host may have lost all its labels.
@@ -171,7 +171,9 @@ record StateEntries(Map<String, String> values, long revision) {
     /** Starts the time to live of a backup's clones again. An expired clone would be removed with its volumes at once. */
     StateEntries withRenewedClonesOf(StateEntries backup) {
         return new StateEntries(
-                RestoredClones.renewed(values, backup.picture().all(Kind.CLONES).keySet()), revision);
+                RestoredClones.renewed(
+                        values, backup.clusterState().all(Kind.CLONES).keySet()),
+                revision);
     }
 
     /** The tokens of a backup may have been revoked since. */
@@ -230,7 +232,7 @@ record StateEntries(Map<String, String> values, long revision) {
         removed.keySet().removeAll(later.values.keySet());
         Map<String, String> all = new TreeMap<>(values);
         new StateEntries(removed, revision)
-                .picture()
+                .clusterState()
                 .vms()
                 .forEach((name, vm) -> all.put(Kind.VMS.key(name), Kind.VMS.write(vm.under(null))));
         return new StateEntries(all, revision);
@@ -244,24 +246,24 @@ record StateEntries(Map<String, String> values, long revision) {
      * @param own the name of this host, which may be in neither state
      */
     StateEntries withNamesFor(Set<String> living, StateEntries latest, String own) {
-        Picture picture = picture();
-        Set<String> keepers = new TreeSet<>(living);
-        picture.hosts().keySet().stream()
+        ClusterState clusterState = clusterState();
+        Set<String> maintenance = new TreeSet<>(living);
+        clusterState.hosts().keySet().stream()
                 .filter(id -> latest.values.containsKey(Kind.HOSTS.key(id))
-                        && !picture.hostName(id).equals(own))
-                .forEach(keepers::add);
-        Set<String> taken = Stream.concat(Stream.of(own), keepers.stream().map(picture::hostName))
+                        && !clusterState.hostName(id).equals(own))
+                .forEach(maintenance::add);
+        Set<String> taken = Stream.concat(Stream.of(own), maintenance.stream().map(clusterState::hostName))
                 .collect(Collectors.toSet());
         Map<String, String> all = new TreeMap<>(values);
         Map<String, String> names = new TreeMap<>();
-        picture.hosts().forEach((id, host) -> {
-            if (keepers.contains(id) || !taken.contains(host.name())) {
+        clusterState.hosts().forEach((id, host) -> {
+            if (maintenance.contains(id) || !taken.contains(host.name())) {
                 names.put(id, host.name());
             } else {
                 all.put(Kind.HOSTS.key(id), Kind.HOSTS.write(host.named(id)));
             }
         });
-        picture.all(Kind.HOST_NAMES).forEach((name, id) -> {
+        clusterState.all(Kind.HOST_NAMES).forEach((name, id) -> {
             if (!name.equals(names.get(id))) {
                 all.remove(Kind.HOST_NAMES.key(name));
             }
@@ -269,13 +271,13 @@ record StateEntries(Map<String, String> values, long revision) {
         return new StateEntries(all, revision);
     }
 
-    Picture picture() {
-        RegistryState state = RegistryState.EMPTY;
+    ClusterState clusterState() {
+        KvState state = KvState.EMPTY;
         for (List<Op> part : parts(values)) {
             state = state.apply(1, state.index() + 1, new Txn("part-" + state.index(), List.of(), part))
                     .state();
         }
-        return Picture.of(state);
+        return ClusterState.of(state);
     }
 
     /**
@@ -285,28 +287,30 @@ record StateEntries(Map<String, String> values, long revision) {
      * @param old whether the entries come from a backup, which cannot know where a VM last ran
      */
     List<List<Op>> forNewRegistry(Set<String> hosts, boolean old) {
-        List<Kind<?>> outdated = List.of(Kind.FENCED, Kind.LEFT_BEHIND, Kind.BOOTS);
+        List<Kind<?>> outdated = List.of(Kind.FENCED, Kind.STALE_DISKS, Kind.BOOTS);
         Map<String, String> next = without(key -> old && isOf(key, outdated)).values;
         hosts.forEach(host -> next.remove(Kind.FENCED.key(host)));
         // A host may have a newer volume of the same name, whose directory must not count as a leftover.
         // A VM may have written to an unused mirror since the backup, and only its host would know.
-        Picture picture = picture();
-        picture.volumes()
+        ClusterState clusterState = clusterState();
+        clusterState
+                .volumes()
                 .forEach((name, volume) -> next.put(
                         Kind.VOLUMES.key(name),
                         Kind.VOLUMES.write(volume.withId(null)
-                                .withCopyOn(hostOfUsedCopy(picture, name))
+                                .withCopyOn(hostOfUsedCopy(clusterState, name))
                                 .withMountable(volume.mountable() != null
                                         && (!old
                                                 || hosts.contains(volume.host())
-                                                || picture.find(Kind.MIRRORS, name)
+                                                || clusterState
+                                                        .find(Kind.MIRRORS, name)
                                                         .isEmpty()
-                                                || !picture.usersOf(name).isEmpty())))));
+                                                || !clusterState.usersOf(name).isEmpty())))));
         // The copies of each mirror must report before any is promoted, because the entries may be out of date.
         String eraKey = Kind.SETTINGS.key(Mirrors.ERA);
-        long era = next.containsKey(eraKey) ? Mirrors.era(picture) : 0;
+        long era = next.containsKey(eraKey) ? Mirrors.era(clusterState) : 0;
         next.put(eraKey, Kind.SETTINGS.write(Long.toString(Mirrors.nextEra(era, Instant.now()))));
-        Stream.concat(hosts.stream(), picture.hosts().keySet().stream())
+        Stream.concat(hosts.stream(), clusterState.hosts().keySet().stream())
                 .forEach(host -> next.put(Kind.RECLAIMS.key(host), hosts.contains(host) ? "" : Inventory.LATE));
         List<List<Op>> parts = parts(next);
         parts.add(List.of(
@@ -316,9 +320,9 @@ record StateEntries(Map<String, String> values, long revision) {
     }
 
     /** Returns the host of a volume's read-only copy if a VM uses that copy, which may be the last one; else null. */
-    private static String hostOfUsedCopy(Picture picture, String volume) {
-        String host = picture.volumes().get(volume).copyOn();
-        return host == null || ReadOnlyCopy.usersOn(picture, volume, host).isEmpty() ? null : host;
+    private static String hostOfUsedCopy(ClusterState clusterState, String volume) {
+        String host = clusterState.volumes().get(volume).copyOn();
+        return host == null || ReadOnlyCopy.usersOn(clusterState, volume, host).isEmpty() ? null : host;
     }
 
     private static List<List<Op>> parts(Map<String, String> all) {
@@ -337,29 +341,29 @@ record StateEntries(Map<String, String> values, long revision) {
 
     /** Summarizes the result of a recovery with only these hosts. */
     Clusters.Recovery outcome(String from, Set<String> hosts) {
-        Picture picture = picture();
+        ClusterState clusterState = clusterState();
         return new Clusters.Recovery(
                 from,
-                hosts.stream().map(picture::hostName).toList(),
-                picture.hosts().keySet().stream()
+                hosts.stream().map(clusterState::hostName).toList(),
+                clusterState.hosts().keySet().stream()
                         .filter(host -> !hosts.contains(host))
-                        .map(picture::hostName)
+                        .map(clusterState::hostName)
                         .toList(),
-                picture.placements().keySet().stream()
-                        .filter(vm ->
-                                !hosts.contains(picture.placements().get(vm).host()))
+                clusterState.placements().keySet().stream()
+                        .filter(vm -> !hosts.contains(
+                                clusterState.placements().get(vm).host()))
                         .toList(),
-                picture.volumes().keySet().stream()
+                clusterState.volumes().keySet().stream()
                         .filter(volume -> !hosts.contains(
-                                        picture.volumes().get(volume).host())
-                                && hosts.stream().noneMatch(host -> host.equals(hostOfUsedCopy(picture, volume)))
-                                && picture.find(Kind.REPLICAS, volume).isEmpty()
-                                && picture.find(Kind.MIRRORS, volume).stream()
+                                        clusterState.volumes().get(volume).host())
+                                && hosts.stream().noneMatch(host -> host.equals(hostOfUsedCopy(clusterState, volume)))
+                                && clusterState.find(Kind.REPLICAS, volume).isEmpty()
+                                && clusterState.find(Kind.MIRRORS, volume).stream()
                                         .flatMap(mirror -> mirror.inSyncHosts().stream())
                                         .noneMatch(hosts::contains))
                         .toList(),
-                List.copyOf(picture.all(Kind.TOKENS).keySet()),
-                picture.all(Kind.MIRRORS).entrySet().stream()
+                List.copyOf(clusterState.all(Kind.TOKENS).keySet()),
+                clusterState.all(Kind.MIRRORS).entrySet().stream()
                         .filter(mirror ->
                                 mirror.getValue().inSyncHosts().stream().noneMatch(hosts::contains))
                         .map(mirror -> DiskReplicas.describe(mirror.getKey()))

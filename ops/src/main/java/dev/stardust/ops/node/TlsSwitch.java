@@ -1,9 +1,9 @@
 package dev.stardust.ops.node;
 
-import dev.stardust.cluster.event.EventDesk;
+import dev.stardust.cluster.event.EventReader;
+import dev.stardust.cluster.kv.Change;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.cluster.security.Authority;
@@ -13,8 +13,8 @@ import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.node.SwitchOrder.Move;
 import dev.stardust.ops.resource.Clusters;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Kind;
 import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
@@ -48,7 +48,7 @@ final class TlsSwitch {
     private final Set<String> participants = new HashSet<>();
 
     /** The last known cluster state. The node has none while it restarts for its own step. */
-    private Picture picture;
+    private ClusterState state;
 
     TlsSwitch(ClusterSession seat, NodeKeys keys, AuthorityInstaller securing, ClusterRecovery recoveries) {
         this.session = seat;
@@ -60,14 +60,14 @@ final class TlsSwitch {
 
     /** Switches all reachable hosts. The others need another run. A concurrent call waits for this one. */
     synchronized Clusters.Secured run(Consumer<Clusters.Secured> progress) throws IOException, InterruptedException {
-        picture = keys.credentials() == null || session.state().revision() == 0
-                ? session.catalog().current().toCompletableFuture().join()
-                : Picture.of(session.state());
+        state = keys.credentials() == null || session.state().revision() == 0
+                ? session.stateCache().current().toCompletableFuture().join()
+                : ClusterState.of(session.state());
         if (keys.credentials() == null) {
-            requireNotBegun(picture, session.identity().hostId());
+            requireNotBegun(state, session.identity().hostId());
         }
         participants.clear();
-        responding(peers.others(picture)).forEach(peer -> participants.add(peer.host()));
+        responding(peers.others(state)).forEach(peer -> participants.add(peer.host()));
         List<String> news = new ArrayList<>();
         List<Peers.Peer> hosts = awaitReady();
         for (Optional<Move> next = next(hosts); next.isPresent(); next = next(hosts)) {
@@ -84,7 +84,7 @@ final class TlsSwitch {
                             .orElseThrow(),
                     move.to());
             hosts = awaitReady();
-            news.add(picture.hostName(move.host()) + " " + move.to().text());
+            news.add(state.hostName(move.host()) + " " + move.to().text());
             progress.accept(new Clusters.Secured(List.of(), List.of(), List.copyOf(news)));
         }
         if (!news.isEmpty()) {
@@ -92,7 +92,7 @@ final class TlsSwitch {
         }
         return new Clusters.Secured(
                 names(hosts.stream().map(Peers.Peer::host)),
-                names(peers.others(picture).keySet().stream().filter(host -> !participants.contains(host))),
+                names(peers.others(state).keySet().stream().filter(host -> !participants.contains(host))),
                 news);
     }
 
@@ -104,7 +104,7 @@ final class TlsSwitch {
         Map<String, TlsStage> stages = new LinkedHashMap<>();
         hosts.stream()
                 .sorted(Comparator.comparing(
-                        host -> keys.credentials() == null && isSelf(host) ? "" : picture.hostName(host.host())))
+                        host -> keys.credentials() == null && isSelf(host) ? "" : state.hostName(host.host())))
                 .forEach(host -> stages.put(host.host(), stageOf(host)));
         return SwitchOrder.next(stages);
     }
@@ -126,7 +126,7 @@ final class TlsSwitch {
     }
 
     private void claim() {
-        session.catalog()
+        session.stateCache()
                 .change("securing the cluster", now -> {
                     requireNotBegun(now, session.identity().hostId());
                     return new Change<>(
@@ -140,7 +140,7 @@ final class TlsSwitch {
     }
 
     /** Rejects a second switch from another host: hosts with different CAs could never communicate again. */
-    static void requireNotBegun(Picture now, String self) {
+    static void requireNotBegun(ClusterState now, String self) {
         Stream.concat(
                         now.hosts().keySet().stream()
                                 .filter(host -> now.hosts().get(host).tlsStage() != TlsStage.PLAIN),
@@ -165,10 +165,10 @@ final class TlsSwitch {
                         .start();
                 ; ) {
             session.currentMember()
-                    .ifPresent(member -> picture = member.catalog().now());
-            Map<String, String> others = peers.others(picture);
+                    .ifPresent(member -> state = member.stateCache().now());
+            Map<String, String> others = peers.others(state);
             if (recoveries.status("").member()) {
-                participants.addAll(picture.living());
+                participants.addAll(state.living());
             }
             participants.retainAll(others.keySet());
             others.keySet().retainAll(participants);
@@ -212,12 +212,12 @@ final class TlsSwitch {
     private boolean actorsAnswer(String host) {
         return session.currentMember()
                 .filter(member -> member.hosts()
-                        .<EventDesk.Read, EventDesk.Page>ask(
+                        .<EventReader.Read, EventReader.Page>ask(
                                 host,
-                                EventDesk.NAME,
+                                EventReader.NAME,
                                 ACTORS_WITHIN,
                                 "checking the connection to its node",
-                                replyTo -> new EventDesk.Read(-1, "", replyTo))
+                                replyTo -> new EventReader.Read(-1, "", replyTo))
                         .handle((page, failure) -> failure == null)
                         .toCompletableFuture()
                         .join())
@@ -234,9 +234,8 @@ final class TlsSwitch {
         if (keys.credentials() != null) {
             found.addAll(peers.responding(hosts, address -> client(address, true)));
             found.forEach(peer -> plain.remove(peer.host()));
-            boolean wasPlain = picture.find(Kind.SETTINGS, Kind.SECURED_BY).isPresent();
-            plain.keySet()
-                    .removeIf(host -> !wasPlain || picture.hosts().get(host).tlsStage() != TlsStage.PLAIN);
+            boolean wasPlain = state.find(Kind.SETTINGS, Kind.SECURED_BY).isPresent();
+            plain.keySet().removeIf(host -> !wasPlain || state.hosts().get(host).tlsStage() != TlsStage.PLAIN);
         }
         for (Peers.Peer peer : peers.responding(plain, address -> client(address, false))) {
 
@@ -264,7 +263,7 @@ final class TlsSwitch {
         } catch (CliException e) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
-                    "the switch to TLS stopped at host " + picture.hostName(host.host())
+                    "the switch to TLS stopped at host " + state.hostName(host.host())
                             + " (run 'stardust cluster secure' again to resume it): " + e.getMessage());
         }
     }
@@ -282,6 +281,6 @@ final class TlsSwitch {
     }
 
     private List<String> names(Stream<String> hosts) {
-        return hosts.map(picture::hostName).sorted().toList();
+        return hosts.map(state::hostName).sorted().toList();
     }
 }

@@ -1,11 +1,11 @@
 package dev.stardust.ops.node;
 
 import dev.stardust.migration.worker.MigrationOps;
-import dev.stardust.vm.export.worker.ExportOps;
-import dev.stardust.vm.export.worker.MoveHandlers;
-import dev.stardust.vm.persistence.worker.MemoryHandlers;
-import dev.stardust.vm.worker.WorkerOp;
-import dev.stardust.vm.worker.WorkerRuntime;
+import dev.stardust.vm.worker.export.ExportOps;
+import dev.stardust.vm.worker.export.MoveHandlers;
+import dev.stardust.vm.worker.persistent.MemoryHandlers;
+import dev.stardust.vm.worker.server.WorkerOp;
+import dev.stardust.vm.worker.server.WorkerRuntime;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.HashMap;

@@ -1,7 +1,7 @@
 package dev.stardust.ops.resource;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.vm.bundle.PackedVm;
+import dev.stardust.vm.snapshot.bundle.PackedVm;
 import java.util.List;
 import java.util.Map;
 

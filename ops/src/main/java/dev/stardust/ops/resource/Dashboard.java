@@ -1,7 +1,7 @@
 package dev.stardust.ops.resource;
 
-import dev.stardust.vm.actor.VmState;
-import dev.stardust.vm.catalog.HostState;
+import dev.stardust.vm.host.VmState;
+import dev.stardust.vm.state.HostState;
 import java.util.List;
 import java.util.Map;
 

@@ -1,6 +1,6 @@
 package dev.stardust.ops.resource;
 
-import dev.stardust.scheduler.actor.VmChange;
+import dev.stardust.scheduler.request.VmChange;
 import java.util.List;
 import java.util.Map;
 

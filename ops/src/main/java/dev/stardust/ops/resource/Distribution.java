@@ -2,7 +2,7 @@ package dev.stardust.ops.resource;
 
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.vm.image.PublishedImage;
+import dev.stardust.vm.boot.PublishedImage;
 
 /** The API operations for images that are published in a directory, in a bucket or on a web server. */
 public final class Distribution {

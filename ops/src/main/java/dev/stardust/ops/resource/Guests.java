@@ -1,6 +1,6 @@
 package dev.stardust.ops.resource;
 
-import dev.stardust.vm.actor.CopyStep;
+import dev.stardust.vm.host.CopyStep;
 import java.util.List;
 import java.util.Map;
 

@@ -3,8 +3,8 @@ package dev.stardust.ops.resource;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.vm.catalog.ImageBoot;
-import dev.stardust.vm.image.BootRequest;
+import dev.stardust.vm.boot.BootRequest;
+import dev.stardust.vm.state.ImageBoot;
 import java.util.List;
 import java.util.Map;
 

@@ -1,6 +1,6 @@
 package dev.stardust.ops.resource;
 
-import dev.stardust.vm.persistence.save.BootState;
+import dev.stardust.vm.worker.save.BootState;
 
 /** The API operations for the persistent memory of VMs. */
 public final class Memories {

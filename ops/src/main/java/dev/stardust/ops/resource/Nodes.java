@@ -3,9 +3,9 @@ package dev.stardust.ops.resource;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.cluster.security.TlsStage;
 import dev.stardust.scheduler.placement.DrainPlan;
-import dev.stardust.vm.catalog.HostEntry;
-import dev.stardust.vm.catalog.HostState;
-import dev.stardust.vm.qemu.Accelerator;
+import dev.stardust.vm.spec.driver.Accelerator;
+import dev.stardust.vm.state.HostEntry;
+import dev.stardust.vm.state.HostState;
 import java.util.List;
 
 /** The API operations for nodes and cluster membership: status, join, drain and removal. */
@@ -120,7 +120,7 @@ public final class Nodes {
      */
     public record Leaving(
             String name,
-            @OneOf(constants = DrainPlan.Fate.class) String state,
+            @OneOf(constants = DrainPlan.DrainStatus.class) String state,
             String to,
             String reason,
             Integer percent) {

@@ -1,7 +1,7 @@
 package dev.stardust.ops.resource;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.vm.catalog.ResizeEntry;
+import dev.stardust.vm.state.ResizeEntry;
 import java.util.List;
 
 /** The API operations that change the size and the devices of an existing VM. */

@@ -4,7 +4,7 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonUnwrapped;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.hypervisor.metrics.Latency;
-import dev.stardust.vm.actor.VmState;
+import dev.stardust.vm.host.VmState;
 import java.util.List;
 import java.util.Map;
 

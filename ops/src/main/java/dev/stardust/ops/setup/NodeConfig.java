@@ -1,7 +1,7 @@
 package dev.stardust.ops.setup;
 
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.ops.member.Settings;
+import dev.stardust.ops.setup.config.Settings;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

@@ -1,9 +1,9 @@
 package dev.stardust.ops.setup;
 
-import dev.stardust.chunk.file.ProcessUser;
-import dev.stardust.ops.local.LocalNode;
-import dev.stardust.ops.local.Processes;
-import dev.stardust.ops.member.Settings;
+import dev.stardust.chunk.store.file.ProcessUser;
+import dev.stardust.ops.setup.config.Settings;
+import dev.stardust.ops.setup.local.LocalNode;
+import dev.stardust.ops.setup.local.Processes;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

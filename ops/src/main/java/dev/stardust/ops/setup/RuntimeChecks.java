@@ -1,6 +1,6 @@
 package dev.stardust.ops.setup;
 
-import dev.stardust.chunk.file.HostPackages;
+import dev.stardust.chunk.store.file.HostPackages;
 import dev.stardust.ops.resource.Checks.Finding;
 import java.util.List;
 import java.util.Map;

@@ -1,6 +1,6 @@
 package dev.stardust.ops.setup;
 
-import dev.stardust.ops.launch.ProductVersion;
+import dev.stardust.ops.setup.launch.ProductVersion;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

@@ -1,7 +1,7 @@
 package dev.stardust.ops.setup;
 
-import dev.stardust.chunk.file.ProcessUser;
-import dev.stardust.chunk.file.Tool;
+import dev.stardust.chunk.store.file.ProcessUser;
+import dev.stardust.chunk.store.file.Tool;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

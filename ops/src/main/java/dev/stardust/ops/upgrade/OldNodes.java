@@ -2,8 +2,8 @@ package dev.stardust.ops.upgrade;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.vm.catalog.HostEntry;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.HostEntry;
 import java.util.List;
 import java.util.function.Predicate;
 
@@ -17,10 +17,10 @@ public final class OldNodes {
      *
      * @param respondsAsOld asks the node at a HOST:PORT
      */
-    public static void requireNoneRuns(Picture picture, String self, Predicate<String> respondsAsOld) {
+    public static void requireNoneRuns(ClusterState state, String self, Predicate<String> respondsAsOld) {
         refuse(
                 "cannot upgrade this node",
-                picture.hosts().entrySet().parallelStream()
+                state.hosts().entrySet().parallelStream()
                         .filter(host ->
                                 !host.getKey().equals(self) && host.getValue().isTooOld())
                         .map(host -> host.getValue())
@@ -31,11 +31,11 @@ public final class OldNodes {
     }
 
     /** Fails if an old node has a lease, such as one that was down while the others were upgraded. */
-    public static void requireNoneAlive(Picture picture) {
+    public static void requireNoneAlive(ClusterState state) {
         refuse(
                 "cannot change the cluster",
-                picture.living().stream()
-                        .map(picture.hosts()::get)
+                state.living().stream()
+                        .map(state.hosts()::get)
                         .filter(host -> host != null && host.isTooOld())
                         .map(HostEntry::name)
                         .toList());

@@ -2,12 +2,12 @@ package dev.stardust.ops.upgrade;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.vm.catalog.DiskReplicas;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.platform.DataLayout;
 import dev.stardust.vm.spec.VolumeMount;
-import dev.stardust.vm.worker.LiveWorker;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.DiskReplicas;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.worker.client.LiveWorker;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -38,10 +38,10 @@ public final class OldWorkers {
      * Fails if a running VM replicates to the chunk store, as workers of 0.4 do while their cluster has older hosts. Its flushes
      * would wait forever. Otherwise deletes the files of that replication, whose writes no flush has confirmed.
      */
-    public static void retireOutboxes(Path data, Picture picture) throws IOException {
+    public static void retireOutboxes(Path data, ClusterState state) throws IOException {
         List<String> vms = LiveWorker.in(DataLayout.workers(data)).stream()
                 .flatMap(worker -> worker.vms().stream())
-                .filter(vm -> writesReplica(picture, vm))
+                .filter(vm -> writesReplica(state, vm))
                 .sorted()
                 .toList();
         if (!vms.isEmpty()) {
@@ -54,15 +54,15 @@ public final class OldWorkers {
         }
     }
 
-    private static boolean writesReplica(Picture picture, String vm) {
-        return picture.find(Kind.VMS, vm).stream()
+    private static boolean writesReplica(ClusterState state, String vm) {
+        return state.find(Kind.VMS, vm).stream()
                 .flatMap(entry -> Stream.concat(
                         DiskReplicas.disksOf(entry.spec()).stream().map(disk -> DiskReplicas.name(entry.spec(), disk)),
                         entry.spec().extras().volumes().stream()
                                 .filter(volume -> !volume.readOnly())
                                 .map(VolumeMount::name)))
-                .anyMatch(name -> picture.find(Kind.REPLICAS, name).isPresent()
-                        && picture.find(Kind.MIRRORS, name).isEmpty());
+                .anyMatch(name -> state.find(Kind.REPLICAS, name).isPresent()
+                        && state.find(Kind.MIRRORS, name).isEmpty());
     }
 
     private static void deleteOutboxes(Path parent) throws IOException {

@@ -8,7 +8,7 @@ import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Named;

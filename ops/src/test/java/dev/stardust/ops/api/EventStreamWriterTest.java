@@ -4,7 +4,7 @@ import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import dev.stardust.ops.resource.EventStream;
 import dev.stardust.ops.resource.EventStream.Message;
 import dev.stardust.ops.resource.Upkeep;

@@ -4,9 +4,9 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.cluster.metrics.Measurements;
-import dev.stardust.ops.member.Identity;
-import dev.stardust.ops.metrics.GaugeWiring;
-import dev.stardust.ops.metrics.NodeMetrics;
+import dev.stardust.ops.node.metrics.GaugeWiring;
+import dev.stardust.ops.node.metrics.NodeMetrics;
+import dev.stardust.ops.setup.config.Identity;
 import io.javalin.Javalin;
 import java.io.IOException;
 import java.net.URI;

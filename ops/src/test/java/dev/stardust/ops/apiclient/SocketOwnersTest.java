@@ -5,7 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
-import dev.stardust.chunk.file.ProcessUser;
+import dev.stardust.chunk.store.file.ProcessUser;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.net.InetAddress;

@@ -7,11 +7,11 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.sun.net.httpserver.HttpServer;
 import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.security.Credentials;
+import dev.stardust.ops.api.ApiAuth;
 import dev.stardust.ops.api.ApiServer;
-import dev.stardust.ops.api.Door;
 import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import dev.stardust.ops.client.StardustException.Code;
-import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Vms;
 import java.io.IOException;
@@ -54,7 +54,7 @@ class StardustClientTest {
                                 Vms.Details.class)))
                 .on(Vms.MIGRATE, call -> new CompletableFuture<>());
         SSLContext tls = new Credentials(issuer, "node.invalid", Instant::now).context();
-        server = new ApiServer(routes, new Door() {
+        server = new ApiServer(routes, new ApiAuth() {
             @Override
             public String token() {
                 return "secret";

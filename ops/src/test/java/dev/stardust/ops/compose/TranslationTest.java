@@ -7,17 +7,17 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.ops.copy.DirectoryValue;
-import dev.stardust.vm.network.ClusterInterface;
+import dev.stardust.ops.tools.copy.DirectoryValue;
 import dev.stardust.vm.spec.DeploymentSpec;
 import dev.stardust.vm.spec.GuestSetup;
 import dev.stardust.vm.spec.HealthCheck;
 import dev.stardust.vm.spec.JobSchedule;
 import dev.stardust.vm.spec.ResourceLimit;
-import dev.stardust.vm.spec.Rules;
+import dev.stardust.vm.spec.RunPolicy;
 import dev.stardust.vm.spec.Startup;
 import dev.stardust.vm.spec.VmSpec;
 import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.spec.network.ClusterInterface;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -394,10 +394,10 @@ final class TranslationTest {
     void aScheduledServiceIsAJobThatCanFail() throws IOException {
         Translation translation =
                 translate("services: {a: {image: a, restart: always, x-stardust: {schedule: '@daily'}}}");
-        Rules rules = vms(translation).get("my-app-a").rules();
+        RunPolicy rules = vms(translation).get("my-app-a").rules();
 
         assertEquals(new JobSchedule("0 0 * * *", "UTC"), rules.schedule());
-        assertEquals(List.of(Rules.Restart.ON_FAILURE, 5), List.of(rules.restart(), rules.tries()));
+        assertEquals(List.of(RunPolicy.Restart.ON_FAILURE, 5), List.of(rules.restart(), rules.tries()));
         assertContains(translation.warnings(), "the service is a job");
         assertEquals(List.of(), translation.limits());
     }
@@ -414,7 +414,7 @@ final class TranslationTest {
 
     /** Returns whether a deploy, and whether a failover, may discard the root of service a. */
     private String describeRoot(String file) throws IOException {
-        Rules rules = vms(translate(file)).get("my-app-a").rules();
+        RunPolicy rules = vms(translate(file)).get("my-app-a").rules();
         return rules.recreate() + " " + rules.acceptsLoss();
     }
 

@@ -3,20 +3,20 @@ package dev.stardust.ops.host;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.vm.actor.Inventory;
-import dev.stardust.vm.actor.VmRecord;
-import dev.stardust.vm.catalog.GuardEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.MoveEntry;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.VmEntry;
-import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.vm.host.Inventory;
+import dev.stardust.vm.host.VmRecord;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.GuardEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.MoveEntry;
+import dev.stardust.vm.state.Placement;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.VmEntry;
+import dev.stardust.vm.state.VolumeEntry;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -37,8 +37,8 @@ class FoundVmsTest {
                     .startedFor("m", 3));
     private static final List<Inventory.Step> DISCARDED = List.of(new Inventory.Step.Discard("v"));
 
-    private static Picture placed(String host, long epoch, Op... more) {
-        return Picture.EMPTY
+    private static ClusterState placed(String host, long epoch, Op... more) {
+        return ClusterState.EMPTY
                 .with(List.of(
                         Kind.VMS.put("v", VmEntry.builder().spec(SPEC).build()),
                         Kind.PLACEMENTS.put("v", new Placement(host, epoch)),
@@ -46,22 +46,22 @@ class FoundVmsTest {
                 .with(List.of(more));
     }
 
-    private static Picture recovered(Picture backup, Set<String> unconfirmed) {
-        Picture before = backup.with(List.of(Kind.RECLAIMS.put("target", "")));
+    private static ClusterState recovered(ClusterState backup, Set<String> unconfirmed) {
+        ClusterState before = backup.with(List.of(Kind.RECLAIMS.put("target", "")));
         Map<String, VmRecord> records =
                 FoundVms.of("target", before, RECORDS, unconfirmed).records();
         return before.with(Inventory.reclaim("target", records, before).then());
     }
 
-    private static List<Inventory.Step> steps(Picture picture) {
-        FoundVms found = FoundVms.of("target", picture, RECORDS, Set.of("v"));
+    private static List<Inventory.Step> steps(ClusterState state) {
+        FoundVms found = FoundVms.of("target", state, RECORDS, Set.of("v"));
         return Inventory.plan(
-                "target", found.records(), Map.of(), found.withoutPartial(picture.placements()), Map.of("v", SPEC));
+                "target", found.records(), Map.of(), found.withoutPartial(state.placements()), Map.of("v", SPEC));
     }
 
     @Test
     void aRecoveryLeavesTheVmAndItsVolumeOnTheSource() {
-        Picture after = recovered(placed("source", 2), Set.of("v"));
+        ClusterState after = recovered(placed("source", 2), Set.of("v"));
         FoundVms found = FoundVms.of("target", after, RECORDS, Set.of("v"));
 
         assertEquals(new Placement("source", 2), after.placements().get("v"));
@@ -72,14 +72,14 @@ class FoundVmsTest {
 
     @Test
     void aRecoveryAdoptsAVmThatWasStartedHere() {
-        Picture after = recovered(placed("source", 2), Set.of());
+        ClusterState after = recovered(placed("source", 2), Set.of());
 
         assertEquals(new Placement("target", 3), after.placements().get("v"));
     }
 
     @Test
     void anEarlierStayOnThisHostDoesNotCompleteTheCopy() {
-        Picture after = recovered(placed("target", 1), Set.of("v"));
+        ClusterState after = recovered(placed("target", 1), Set.of("v"));
 
         assertEquals(DISCARDED, steps(after));
         assertEquals(
@@ -99,8 +99,8 @@ class FoundVmsTest {
         Op committed = Kind.MIGRATIONS.put("v", new MoveEntry("m", "target", "committed"));
 
         assertInstanceOf(
-                Inventory.Step.TakeUp.class,
+                Inventory.Step.Adopt.class,
                 steps(placed("target", 3, committed)).get(0));
-        assertInstanceOf(Inventory.Step.TakeUp.class, steps(placed("target", 3)).get(0));
+        assertInstanceOf(Inventory.Step.Adopt.class, steps(placed("target", 3)).get(0));
     }
 }

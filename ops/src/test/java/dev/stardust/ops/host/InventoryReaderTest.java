@@ -2,22 +2,22 @@ package dev.stardust.ops.host;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
-import dev.stardust.vm.actor.Inventory;
-import dev.stardust.vm.actor.VmRecord;
-import dev.stardust.vm.actor.VmState;
-import dev.stardust.vm.catalog.GuardEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.MoveEntry;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.VmEntry;
-import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.host.Inventory;
+import dev.stardust.vm.host.VmRecord;
+import dev.stardust.vm.host.VmState;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
-import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.spec.MachineOptions;
 import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.GuardEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.MoveEntry;
+import dev.stardust.vm.state.Placement;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.VmEntry;
+import dev.stardust.vm.state.VolumeEntry;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -31,7 +31,7 @@ class InventoryReaderTest {
             .boot(Boot.TEST_GUEST)
             .disks(List.of())
             .networks(List.of())
-            .extras(Extras.NONE)
+            .extras(MachineOptions.NONE)
             .hypervisor(Hypervisor.AUTO)
             .build();
     private static final ResolvedSpec WRITER =
@@ -45,8 +45,8 @@ class InventoryReaderTest {
 
     @Test
     void aVmThatFailedOverIsOmittedUntilItHasARecord() {
-        Picture placed = Picture.EMPTY.with(List.of(Kind.PLACEMENTS.put("v", PLACED.get("v"))));
-        Picture due = placed.with(List.of(Kind.GUARDS.put("v", new GuardEntry(PLACED.get("v"), true))));
+        ClusterState placed = ClusterState.EMPTY.with(List.of(Kind.PLACEMENTS.put("v", PLACED.get("v"))));
+        ClusterState due = placed.with(List.of(Kind.GUARDS.put("v", new GuardEntry(PLACED.get("v"), true))));
         Map<String, VmRecord> records = Map.of("v", VmRecord.of("v", SPEC, 1, VmState.STOPPED, ""));
         assertEquals(PLACED, InventoryReader.withoutFailovers(placed, Map.of()));
         assertEquals(Map.of(), InventoryReader.withoutFailovers(due, Map.of()));
@@ -54,12 +54,12 @@ class InventoryReaderTest {
     }
 
     private static Set<String> deletedVolumes(VmRecord vm, long epochOnB, MoveEntry migration) {
-        Picture picture = Picture.EMPTY.with(List.of(
+        ClusterState state = ClusterState.EMPTY.with(List.of(
                 Kind.VMS.put("v", VmEntry.builder().spec(WRITER).build()),
                 Kind.PLACEMENTS.put("v", new Placement("b", epochOnB)),
                 Kind.VOLUMES.put("data", new VolumeEntry("b", 16)),
                 migration == null ? Kind.MIGRATIONS.delete("v") : Kind.MIGRATIONS.put("v", migration)));
-        return InventoryReader.migratedVolumes(picture, Map.of("v", vm), List.of(new Inventory.Step.Discard("v")));
+        return InventoryReader.migratedVolumes(state, Map.of("v", vm), List.of(new Inventory.Step.Discard("v")));
     }
 
     @Test

@@ -3,11 +3,11 @@ package dev.stardust.ops.node;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.stardust.cluster.kv.KvState;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.cluster.kv.Txn;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.membership.HostDirectory;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.cluster.registry.Txn;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
@@ -20,7 +20,7 @@ class AddressBookTest {
         HostAddress moved = HostAddress.ofPortBase("127.0.0.2", 7700);
         Op left =
                 new Op.Put(HostDirectory.FORMER + "a", new ObjectMapper().writeValueAsString(Map.of("address", moved)));
-        RegistryState state = RegistryState.EMPTY
+        KvState state = KvState.EMPTY
                 .apply(1, 1, new Txn("t", List.of(), List.of(left)))
                 .state();
         AddressBook book = new AddressBook(() -> state);

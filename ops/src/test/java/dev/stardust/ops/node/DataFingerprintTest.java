@@ -3,7 +3,7 @@ package dev.stardust.ops.node;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.platform.DataLayout;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

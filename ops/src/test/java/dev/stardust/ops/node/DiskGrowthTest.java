@@ -6,14 +6,14 @@ import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.GuestLog;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Snapshots;
 import dev.stardust.ops.resource.Vms;
-import dev.stardust.vm.worker.FileTree;
+import dev.stardust.vm.platform.FileTree;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -36,7 +36,7 @@ class DiskGrowthTest {
     private static final Pattern CHECKSUM = Pattern.compile("disk sha256=([0-9a-f]{64})");
 
     @TempDir
-    static Path folder;
+    static Path directory;
 
     private static EmbeddedNode node;
 
@@ -44,7 +44,7 @@ class DiskGrowthTest {
     static void start() throws Exception {
         node = EmbeddedNode.start(
                 "--data",
-                folder.resolve("data").toString(),
+                directory.resolve("data").toString(),
                 "--name",
                 "one",
                 "--port-base",
@@ -55,7 +55,9 @@ class DiskGrowthTest {
         await(node.ask(
                 Images.IMPORT,
                 new Images.Import(
-                        "disk", Files.write(folder.resolve("disk.raw"), content).toString(), null)));
+                        "disk",
+                        Files.write(directory.resolve("disk.raw"), content).toString(),
+                        null)));
     }
 
     @AfterAll
@@ -67,7 +69,7 @@ class DiskGrowthTest {
     void aVmWhoseDiskCannotGrowComesBackWithItsData() throws Exception {
         String written = deployWithWrites("full");
         // The growth of the second disk fails, as on a full host, after the first disk has grown.
-        Path obstacle = folder.resolve("data/vms/full/disk-1.extents.grown-" + (2 << 20));
+        Path obstacle = directory.resolve("data/vms/full/disk-1.extents.grown-" + (2 << 20));
         Files.createDirectories(obstacle.resolve("in-the-way"));
 
         String why = failure(file("full", ROLLING, 1, 2));
@@ -165,7 +167,7 @@ class DiskGrowthTest {
     }
 
     private static Path serialLog(String vm) {
-        return folder.resolve("data/vms").resolve(vm).resolve("serial.log");
+        return directory.resolve("data/vms").resolve(vm).resolve("serial.log");
     }
 
     /** Waits for the checksum of the VM's boot with that number, counted from 1. */

@@ -9,33 +9,33 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.cluster.kv.Change;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.cluster.kv.RaftKvStore;
+import dev.stardust.cluster.kv.RaftSettings;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.RaftRegistry;
-import dev.stardust.cluster.registry.RaftSettings;
 import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.security.Credentials;
 import dev.stardust.cluster.security.TlsStage;
 import dev.stardust.migration.core.Attempt;
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.GuestLog.Heartbeat;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.member.HostNames;
+import dev.stardust.ops.cli.demo.GuestLog;
+import dev.stardust.ops.cli.demo.GuestLog.Heartbeat;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cluster.HostNames;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Snapshots;
 import dev.stardust.ops.resource.Upkeep;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.resource.Volumes;
-import dev.stardust.scheduler.actor.Move;
-import dev.stardust.vm.actor.HostActor;
-import dev.stardust.vm.actor.VmReply;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.MoveEntry;
-import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.scheduler.move.Move;
+import dev.stardust.vm.host.HostActor;
+import dev.stardust.vm.host.VmReply;
 import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.MoveEntry;
+import dev.stardust.vm.state.VmEntry;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -65,7 +65,7 @@ class EmbeddedNodeTest {
     private static final String IDLE = "rate_mibs=0";
 
     @TempDir
-    static Path folder;
+    static Path directory;
 
     private static EmbeddedNode one;
     private static EmbeddedNode two;
@@ -74,18 +74,18 @@ class EmbeddedNodeTest {
     @BeforeAll
     static void startNodes() throws Exception {
         Files.setPosixFilePermissions(
-                Files.createDirectory(folder.resolve("one")), PosixFilePermissions.fromString("rwxr-xr-x"));
+                Files.createDirectory(directory.resolve("one")), PosixFilePermissions.fromString("rwxr-xr-x"));
         one = start("one");
         two = start("two");
         await(one.ask(Nodes.INIT, null));
         CompletionStage<VmReply> asked = two.join(one).thenCompose(joined -> two.service()
                 .member()
-                .hostDesk()
+                .hostClient()
                 .tell(
                         idOf(two),
                         "absent",
                         Duration.ofSeconds(LIMIT_S),
-                        told -> new HostActor.Act("absent", HostActor.Verb.START, told)));
+                        told -> new HostActor.LifecycleRequest("absent", HostActor.Verb.START, told)));
         firstReplyAfterJoin = await(asked);
     }
 
@@ -104,7 +104,7 @@ class EmbeddedNodeTest {
         }
         for (String name : List.of("one", "two")) {
             assertEquals(
-                    "rwx------", PosixFilePermissions.toString(Files.getPosixFilePermissions(folder.resolve(name))));
+                    "rwx------", PosixFilePermissions.toString(Files.getPosixFilePermissions(directory.resolve(name))));
         }
     }
 
@@ -119,7 +119,7 @@ class EmbeddedNodeTest {
     @Test
     @Order(1)
     void aBusyGuestMigratesBetweenTheNodes() throws Exception {
-        Path image = folder.resolve("disk.raw");
+        Path image = directory.resolve("disk.raw");
         byte[] content = new byte[2 << 20];
         new Random(5).nextBytes(content);
         Files.write(image, content);
@@ -145,7 +145,7 @@ class EmbeddedNodeTest {
     @Test
     @Order(1)
     void theNameOfAnInterruptedJoinIsListedAndCanBeFreed() throws Exception {
-        HostNames names = new HostNames(one.catalog());
+        HostNames names = new HostNames(one.stateCache());
         await(names.reserve("early", "early-1"));
         assertEquals(List.of("early joining none "), incompleteHosts());
         String why = refusal(two.ask(Nodes.ADMIT, new Nodes.Newcomer("early-2", "early", "127.0.0.1:1", null)));
@@ -167,7 +167,7 @@ class EmbeddedNodeTest {
 
         await(one.ask(Nodes.REMOVE, null, "host", "late"));
         assertEquals(List.of(), incompleteHosts());
-        assertEquals(2, one.service().member().registry().voters().size());
+        assertEquals(2, one.service().member().kvStore().voters().size());
     }
 
     @Test
@@ -181,7 +181,7 @@ class EmbeddedNodeTest {
         write(Kind.SETTINGS.put("voter-after", "1"));
         eventually(
                 "its vote is gone",
-                () -> one.service().member().registry().voters().size() == 2);
+                () -> one.service().member().kvStore().voters().size() == 2);
         write(Kind.SETTINGS.delete("voter-after"));
         assertEquals(List.of(), incompleteHosts());
     }
@@ -190,7 +190,7 @@ class EmbeddedNodeTest {
     @Order(1)
     @Tag("soak")
     void aNodeWhoseJoinWasRefusedCanCreateItsOwnCluster() throws Exception {
-        try (EmbeddedNode namesake = start("two", folder.resolve("namesake"), "--hypervisor", "qemu")) {
+        try (EmbeddedNode namesake = start("two", directory.resolve("namesake"), "--hypervisor", "qemu")) {
             String why = refusal(namesake.join(one));
             assertTrue(why.contains("a host named two already exists"), why);
             String before = await(namesake.ask(Nodes.SELF, null)).id();
@@ -253,7 +253,7 @@ class EmbeddedNodeTest {
 
         await(one.ask(Volumes.CREATE, new Volumes.Create("data", "16MiB", "one", null)));
         await(one.ask(Vms.STOP, null, "vm", "undone"));
-        VmEntry vm = await(one.catalog().current()).vms().get("undone");
+        VmEntry vm = await(one.stateCache().current()).vms().get("undone");
         write(Kind.VMS.put(
                 "undone", vm.with(vm.spec().withVolumes(List.of(new VolumeMount("data", "/data", false, 16))))));
         await(one.ask(Volumes.RESET, new Volumes.GoBack(null, true), "volume", "data"));
@@ -281,7 +281,7 @@ class EmbeddedNodeTest {
 
     /** The workers of these nodes have no fence, so the VMs cannot have a failover policy. */
     private static String failoverSource(String vm) throws Exception {
-        return await(one.catalog().current()).vms().get(vm).at();
+        return await(one.stateCache().current()).vms().get(vm).at();
     }
 
     private static Snapshots.Snapshot snapshot(String vm, String name) throws Exception {
@@ -297,10 +297,10 @@ class EmbeddedNodeTest {
     private static String interruptJoinAsVoter(String name) throws Exception {
         HostAddress address = HostAddress.ofPortBase("127.0.0.1", LocalCluster.freePortBase(1));
         String id = name + "-1";
-        Authority authority = Authority.parse(Files.readString(folder.resolve("one/authority.key")));
-        RaftRegistry peer = RaftRegistry.start(
+        Authority authority = Authority.parse(Files.readString(directory.resolve("one/authority.key")));
+        RaftKvStore peer = RaftKvStore.start(
                 RaftSettings.joining(
-                        id, address.raft(), one.service().member().identity().group(), folder.resolve(name)),
+                        id, address.raft(), one.service().member().identity().group(), directory.resolve(name)),
                 new Credentials(authority, address.host(), Instant::now));
         try (peer) {
             await(one.ask(Nodes.ADMIT, new Nodes.Newcomer(id, name, address.raft(), null)));
@@ -309,7 +309,7 @@ class EmbeddedNodeTest {
     }
 
     private static List<String> incompleteHosts() throws Exception {
-        await(one.catalog().current());
+        await(one.stateCache().current());
         return Stream.of(await(one.ask(Nodes.HOSTS, null)))
                 .filter(host -> !List.of("one", "two").contains(host.name()))
                 .map(host -> String.join(" ", host.name(), host.state(), host.role(), host.address()))
@@ -343,7 +343,7 @@ class EmbeddedNodeTest {
                 "busy",
                 idOf(two),
                 idOf(one),
-                one.catalog().now().placed("busy").epoch());
+                one.stateCache().now().placed("busy").epoch());
         String why = refusal(
                 one.service().member().leader().decide("migrating", replyTo -> new Move(live, null, null, replyTo)));
         assertTrue(why.contains("only a running VM"), why);
@@ -360,8 +360,8 @@ class EmbeddedNodeTest {
         EmbeddedNode stopping = two;
         two = null;
         stopping.close();
-        eventually("its lease has ended", () -> !one.catalog().now().living().contains(host));
-        assertEquals(Optional.of(false), one.catalog().now().find(Kind.FENCED, host));
+        eventually("its lease has ended", () -> !one.stateCache().now().living().contains(host));
+        assertEquals(Optional.of(false), one.stateCache().now().find(Kind.FENCED, host));
     }
 
     private static String idOf(EmbeddedNode node) {
@@ -369,11 +369,11 @@ class EmbeddedNodeTest {
     }
 
     private static void write(Op op) throws Exception {
-        await(one.catalog().change("preparing", picture -> new Change<>(List.of(), List.of(op), null)));
+        await(one.stateCache().change("preparing", state -> new Change<>(List.of(), List.of(op), null)));
     }
 
     private static EmbeddedNode start(String name) throws IOException {
-        return start(name, folder.resolve(name));
+        return start(name, directory.resolve(name));
     }
 
     private static EmbeddedNode start(String name, Path data, String... more) throws IOException {
@@ -397,7 +397,7 @@ class EmbeddedNodeTest {
     }
 
     private static List<Heartbeat> beats(String node) {
-        return GuestLog.read(folder.resolve(node).resolve("vms/busy/serial.log"))
+        return GuestLog.read(directory.resolve(node).resolve("vms/busy/serial.log"))
                 .heartbeats();
     }
 

@@ -4,20 +4,20 @@ import static dev.stardust.testing.Eventually.await;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.member.Member;
+import dev.stardust.cluster.kv.Change;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.node.member.NodeRuntime;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Vms;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Placement;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
-import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.spec.MachineOptions;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.Placement;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.VmEntry;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -34,12 +34,12 @@ class ManyVmsTest {
     private static final int LIMIT_S = 120;
 
     @TempDir
-    Path folder;
+    Path directory;
 
     private EmbeddedNode start(int portBase) throws IOException {
         return EmbeddedNode.start(
                 "--data",
-                folder.toString(),
+                directory.toString(),
                 "--name",
                 "one",
                 "--hypervisor",
@@ -56,20 +56,20 @@ class ManyVmsTest {
                 .boot(Boot.TEST_GUEST)
                 .disks(List.of())
                 .networks(List.of())
-                .extras(Extras.NONE)
+                .extras(MachineOptions.NONE)
                 .hypervisor(Hypervisor.AUTO)
                 .build();
         return VmEntry.builder().spec(spec).deployment("many").build();
     }
 
-    private static void place(Member member, int from) throws Exception {
+    private static void place(NodeRuntime member, int from) throws Exception {
         List<Op> ops = new ArrayList<>();
         for (int i = from; i < from + VMS / 4; i++) {
             String name = String.format("vm-%04d", i);
             ops.add(Kind.VMS.put(name, vm(name)));
             ops.add(Kind.PLACEMENTS.put(name, new Placement(member.identity().hostId(), 1)));
         }
-        await(member.catalog().change("placing VMs", picture -> new Change<>(List.of(), ops, "")));
+        await(member.stateCache().change("placing VMs", state -> new Change<>(List.of(), ops, "")));
     }
 
     @Test

@@ -11,18 +11,18 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.security.JoinToken;
 import dev.stardust.cluster.security.TlsStage;
-import dev.stardust.ops.access.AuditLog;
+import dev.stardust.ops.api.ApiAuth;
 import dev.stardust.ops.api.ApiServer;
 import dev.stardust.ops.api.Call;
-import dev.stardust.ops.api.Door;
 import dev.stardust.ops.api.Routes;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.launch.TokenFile;
-import dev.stardust.ops.member.Identity;
-import dev.stardust.ops.member.Settings;
+import dev.stardust.ops.api.access.AuditLog;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Nodes;
-import dev.stardust.vm.worker.WorkerLauncher;
+import dev.stardust.ops.setup.config.Identity;
+import dev.stardust.ops.setup.config.Settings;
+import dev.stardust.ops.setup.launch.TokenFile;
+import dev.stardust.vm.worker.client.WorkerLauncher;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -37,12 +37,12 @@ import org.junit.jupiter.api.io.TempDir;
 
 class NodeKeysTest {
     @TempDir
-    Path folder;
+    Path directory;
 
     private Settings settings(String name) throws IOException {
         return Settings.parse(
                 new String[] {
-                    "--data", Files.createDirectories(folder.resolve(name)).toString(), "--name", name
+                    "--data", Files.createDirectories(directory.resolve(name)).toString(), "--name", name
                 },
                 Map.of());
     }
@@ -91,7 +91,7 @@ class NodeKeysTest {
                 "127.0.0.1:" + port,
                 JoinToken.of(cluster.authority(), Instant.now().plusSeconds(600))
                         .text());
-        try (ApiServer api = new ApiServer(member, doorOf(settings("cluster"), cluster));
+        try (ApiServer api = new ApiServer(member, authOf(settings("cluster"), cluster));
                 NodeService node =
                         new NodeService(settings, new Identity("new-1", "", ""), own, WorkerLauncher.processes())) {
             api.start("127.0.0.1", port);
@@ -103,8 +103,8 @@ class NodeKeysTest {
                     assertThrows(CompletionException.class, joined::join)
                             .getCause()
                             .getMessage());
-            assertEquals(own, node.door().token());
-            assertEquals(Optional.empty(), node.door().tls());
+            assertEquals(own, node.auth().token());
+            assertEquals(Optional.empty(), node.auth().tls());
         }
         assertEquals(own, TokenFile.loadOrCreate(settings.tokenFile()));
         assertNull(new NodeKeys(settings, own).credentials());
@@ -156,8 +156,8 @@ class NodeKeysTest {
     }
 
     /** Returns the door of a node that is in no cluster. */
-    static Door doorOf(Settings settings, NodeKeys keys) {
-        return new NodeDoor(
+    static ApiAuth authOf(Settings settings, NodeKeys keys) {
+        return new NodeAuth(
                 settings,
                 keys,
                 new ClusterSession(settings, keys, new Identity("node-1", "", ""), null),

@@ -11,7 +11,7 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.security.Grants;
 import dev.stardust.ops.api.ApiServer;
 import dev.stardust.ops.api.Routes;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Dashboard;
 import dev.stardust.ops.resource.FileMark;
@@ -64,7 +64,7 @@ class RouteRightsTest {
     private static final Map<String, String> TOKENS = new HashMap<>();
 
     @TempDir
-    static Path folder;
+    static Path directory;
 
     private static OneImageRegistry registry;
     private static EmbeddedNode node;
@@ -79,7 +79,7 @@ class RouteRightsTest {
                 "--registry",
                 "http://" + registry.host(),
                 "--data",
-                folder.toString(),
+                directory.toString(),
                 "--name",
                 "one",
                 "--port-base",
@@ -98,9 +98,9 @@ class RouteRightsTest {
                     throw new ClusterException(ErrorCode.CONFLICT, "reached");
                 }));
         port = LocalCluster.freePortBase(1);
-        stubs = new ApiServer(routes, node.service().door());
+        stubs = new ApiServer(routes, node.service().auth());
         stubs.start("127.0.0.1", port);
-        real = new ApiServer(node.service().routes(), node.service().door());
+        real = new ApiServer(node.service().routes(), node.service().auth());
         real.start("127.0.0.1", port + 1);
         eventually(
                 "the token has expired",
@@ -260,7 +260,7 @@ class RouteRightsTest {
 
     @Test
     void anOperatorImportsOnlyItsOwnUploads() throws IOException {
-        Path secret = Files.writeString(folder.resolve("secret"), "of the host");
+        Path secret = Files.writeString(directory.resolve("secret"), "of the host");
         String file = Api.JSON.writeValueAsString(
                 new Uploads.File("secret", secret.toString(), FileMark.of(secret), null, 0));
         JsonNode upload = Api.JSON.readTree(
@@ -285,7 +285,7 @@ class RouteRightsTest {
 
     @Test
     void anOperatorFindsItsGrantedDirectoryOnTheNodeButCannotImportIt() throws IOException {
-        Path shared = Files.createDirectory(folder.resolve("granted"));
+        Path shared = Files.createDirectory(directory.resolve("granted"));
         Grants grants = new Grants(List.of(shared.toString()), null, null, null, false, false);
         String token = await(node.ask(Tokens.CREATE, new Tokens.Create("sharing", "operator", null, null, grants)))
                 .token();

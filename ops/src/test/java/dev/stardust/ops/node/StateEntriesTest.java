@@ -6,30 +6,30 @@ import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.chunk.file.SealedJson;
+import dev.stardust.chunk.store.file.SealedJson;
+import dev.stardust.cluster.kv.KvState;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.cluster.kv.Txn;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.cluster.registry.Txn;
 import dev.stardust.ops.resource.Clusters;
-import dev.stardust.vm.catalog.CloneEntry;
-import dev.stardust.vm.catalog.GuardEntry;
-import dev.stardust.vm.catalog.HostEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.MirrorEntry;
-import dev.stardust.vm.catalog.MirrorEntry.Copy;
-import dev.stardust.vm.catalog.MirrorEntry.State;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.VmEntry;
-import dev.stardust.vm.catalog.VolumeEntry;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
-import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.spec.MachineOptions;
 import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.state.CloneEntry;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.GuardEntry;
+import dev.stardust.vm.state.HostEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.MirrorEntry;
+import dev.stardust.vm.state.MirrorEntry.Copy;
+import dev.stardust.vm.state.MirrorEntry.State;
+import dev.stardust.vm.state.Placement;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.VmEntry;
+import dev.stardust.vm.state.VolumeEntry;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -46,10 +46,10 @@ class StateEntriesTest {
             + "{\"cluster\":\"c\",\"revision\":7,\"made\":\"2026-12-25T00:00:00Z\",\"entries\":\"H4sIAAAAAAACA6tWysxNTE8t1k9UslLKz0lR0lEqyy3WL09NgvOLUgtyMpMTi/XT8/NSoaK1AOHwzhQ4AAAA\"}";
 
     @TempDir
-    Path folder;
+    Path directory;
 
     private StateEntries read(String text) throws IOException {
-        Path file = Files.writeString(folder.resolve("backup"), text);
+        Path file = Files.writeString(directory.resolve("backup"), text);
         return StateEntries.of(
                 SealedJson.read(file, Clusters.Backup.KIND, Clusters.Backup.VERSION, Clusters.Backup.class));
     }
@@ -85,11 +85,12 @@ class StateEntriesTest {
         assertEquals(List.of(), entries.outcome("a", Set.of("a")).outdated());
 
         for (boolean fromBackup : List.of(false, true)) {
-            RegistryState state = RegistryState.EMPTY;
+            KvState state = KvState.EMPTY;
             for (List<Op> part : entries.forNewRegistry(Set.of("b"), fromBackup)) {
                 state = after(state, part);
             }
-            assertEquals(fromBackup, Picture.of(state).volumes().get("rows").mountable() == null);
+            assertEquals(
+                    fromBackup, ClusterState.of(state).volumes().get("rows").mountable() == null);
         }
     }
 
@@ -107,7 +108,7 @@ class StateEntriesTest {
     void aRestoreKeepsLiveMigrationsAndDropsThoseOfTheBackup() {
         StateEntries restored = new StateEntries(Map.of("migrations/db", "old"), 7)
                 .withVmsOf(new StateEntries(Map.of("migrations/web", "open"), 9));
-        RegistryState state = RegistryState.EMPTY;
+        KvState state = KvState.EMPTY;
         for (List<Op> part : restored.forNewRegistry(Set.of("a"), true)) {
             state = after(state, part);
         }
@@ -132,7 +133,7 @@ class StateEntriesTest {
         Map<String, String> live = new TreeMap<>(kept);
         live.put("guards/started", Kind.GUARDS.write(new GuardEntry(place, false)));
         StateEntries later = new StateEntries(live, 9);
-        RegistryState state = RegistryState.EMPTY;
+        KvState state = KvState.EMPTY;
         for (List<Op> part : backup.withVmsOf(later).withUpkeepOf(later).forNewRegistry(Set.of(), true)) {
             state = after(state, part);
         }
@@ -143,7 +144,7 @@ class StateEntriesTest {
     void aRecoveredVolumeAcceptsTheDirectoryThatItsHostHasNow() {
         VolumeEntry volume = new VolumeEntry("a", 64);
         StateEntries backup = new StateEntries(Map.of("volumes/db", Kind.VOLUMES.write(volume.withNewId())), 7);
-        RegistryState state = RegistryState.EMPTY;
+        KvState state = KvState.EMPTY;
         for (List<Op> part : backup.forNewRegistry(Set.of("a"), true)) {
             state = after(state, part);
         }
@@ -161,7 +162,7 @@ class StateEntriesTest {
                 .boot(Boot.TEST_GUEST)
                 .disks(List.of())
                 .networks(List.of())
-                .extras(Extras.NONE)
+                .extras(MachineOptions.NONE)
                 .spread("")
                 .hypervisor(Hypervisor.AUTO)
                 .build()
@@ -178,12 +179,12 @@ class StateEntriesTest {
                         Kind.PLACEMENTS.key("reader"),
                         Kind.PLACEMENTS.write(new Placement("b", 2))),
                 7);
-        RegistryState state = RegistryState.EMPTY;
+        KvState state = KvState.EMPTY;
         for (List<Op> part : entries.forNewRegistry(Set.of("b"), false)) {
             state = after(state, part);
         }
         assertEquals(copied, state.get("volumes/used").orElseThrow().value());
-        assertEquals(new VolumeEntry("a", 64), Picture.of(state).volumes().get("unused"));
+        assertEquals(new VolumeEntry("a", 64), ClusterState.of(state).volumes().get("unused"));
     }
 
     @Test
@@ -192,7 +193,7 @@ class StateEntriesTest {
                 new StateEntries(Map.of("memories/db", "old", "memories/gone", "old", "settings/collect", "old"), 7);
         StateEntries living = new StateEntries(
                 Map.of("memories/db", "new", "settings/cluster-key", "new", "settings/collect", "new"), 9);
-        RegistryState state = RegistryState.EMPTY;
+        KvState state = KvState.EMPTY;
         for (List<Op> part :
                 StateEntries.of(backup.backup("c")).withVmsOf(living).forNewRegistry(Set.of(), true)) {
             state = after(state, part);
@@ -210,7 +211,7 @@ class StateEntriesTest {
                 withoutNewEra(state));
     }
 
-    private static Map<String, String> withoutNewEra(RegistryState state) {
+    private static Map<String, String> withoutNewEra(KvState state) {
         Map<String, String> values = new TreeMap<>(StateEntries.of(state).values());
         assertNotNull(values.remove("settings/mirror-era"));
         return values;
@@ -244,7 +245,7 @@ class StateEntriesTest {
         Set<String> present = Set.of("a-2", "b-1", "b-2");
         StateEntries restored = backup.withVmsOf(living).withNamesFor(Set.of("b-2"), living, "b");
         assertEquals(List.of("a-1", "c"), restored.outcome("", present).away());
-        assertEquals(Map.of("c", "c-1"), restored.picture().all(Kind.HOST_NAMES));
+        assertEquals(Map.of("c", "c-1"), restored.clusterState().all(Kind.HOST_NAMES));
     }
 
     @Test
@@ -260,7 +261,7 @@ class StateEntriesTest {
     @Test
     void aHostThatIsInNeitherStateKeepsItsName() {
         StateEntries backup = new StateEntries(Map.of("hosts/a-1", host("a"), "host-names/a", "a-1"), 7);
-        Picture restored = backup.withNamesFor(Set.of("a-2"), backup, "a").picture();
+        ClusterState restored = backup.withNamesFor(Set.of("a-2"), backup, "a").clusterState();
         assertEquals("a-1", restored.hostName("a-1"));
         assertEquals(Map.of(), restored.all(Kind.HOST_NAMES));
     }
@@ -282,20 +283,20 @@ class StateEntriesTest {
     @Test
     void aRecoveredClusterWaitsForItsHostsUntilALeaseExpires() {
         List<List<Op>> parts = new StateEntries(Map.of(), 1).forNewRegistry(Set.of("a", "b"), false);
-        RegistryState state = RegistryState.EMPTY;
+        KvState state = KvState.EMPTY;
         for (List<Op> part : parts) {
             state = after(state, part);
         }
         state = after(state, List.of(Kind.ALIVE.put("a", "boot")));
 
-        assertTrue(Picture.of(state).isGathering());
-        assertFalse(
-                Picture.of(after(state, List.of(Kind.ALIVE.put("b", "boot")))).isGathering());
-        assertFalse(Picture.of(after(state, List.of(new Op.LeaseEnd(Kind.GATHERING, "not renewed"))))
+        assertTrue(ClusterState.of(state).isGathering());
+        assertFalse(ClusterState.of(after(state, List.of(Kind.ALIVE.put("b", "boot"))))
+                .isGathering());
+        assertFalse(ClusterState.of(after(state, List.of(new Op.LeaseEnd(Kind.GATHERING, "not renewed"))))
                 .isGathering());
     }
 
-    private static RegistryState after(RegistryState state, List<Op> ops) {
+    private static KvState after(KvState state, List<Op> ops) {
         return state.apply(1, state.index() + 1, new Txn("txn-" + state.index(), List.of(), ops))
                 .state();
     }
@@ -313,7 +314,7 @@ class StateEntriesTest {
         StateEntries restored = backup.withVmsOf(newest).withRenewedClonesOf(backup);
 
         for (String name : List.of("gone", "live")) {
-            CloneEntry clone = restored.picture().all(Kind.CLONES).get(name);
+            CloneEntry clone = restored.clusterState().all(Kind.CLONES).get(name);
             assertTrue(Instant.parse(clone.expires()).isAfter(now.plusSeconds(3598)), clone.expires());
             assertEquals(Set.of("data"), clone.volumes());
         }

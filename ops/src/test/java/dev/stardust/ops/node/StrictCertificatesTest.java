@@ -5,7 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.chunk.file.Tool;
+import dev.stardust.chunk.store.file.Tool;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.security.HostKey;
@@ -16,11 +16,11 @@ import dev.stardust.ops.api.ApiServer;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.launch.TokenFile;
-import dev.stardust.ops.member.Settings;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import dev.stardust.ops.resource.Clusters;
-import dev.stardust.vm.catalog.CredentialsEntry;
+import dev.stardust.ops.setup.config.Settings;
+import dev.stardust.ops.setup.launch.TokenFile;
+import dev.stardust.vm.state.CredentialsEntry;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -84,7 +84,7 @@ class StrictCertificatesTest {
         NodeKeys keys = new NodeKeys(settings, "token");
         keys.adopt(Authority.make("cluster", Instant.now()));
         int port = LocalCluster.freePortBase(1);
-        try (ApiServer api = new ApiServer(routes, NodeKeysTest.doorOf(settings, keys))) {
+        try (ApiServer api = new ApiServer(routes, NodeKeysTest.authOf(settings, keys))) {
             api.start("127.0.0.1", port);
             connectStrictly(port, settings.data().resolve(TokenFile.AUTHORITY));
         }
@@ -98,7 +98,7 @@ class StrictCertificatesTest {
         Path certificate = settings.data().resolve("api-certificate.pem");
         Path key = settings.data().resolve("api-key.pem");
         int port = LocalCluster.freePortBase(1);
-        try (ApiServer api = new ApiServer(routes, NodeKeysTest.doorOf(settings, keys))) {
+        try (ApiServer api = new ApiServer(routes, NodeKeysTest.authOf(settings, keys))) {
             api.start("127.0.0.1", port);
             for (String type : List.of("rsa:2048", "ec -pkeyopt ec_paramgen_curve:P-256")) {
                 Tool.run(
@@ -120,7 +120,7 @@ class StrictCertificatesTest {
             }
         }
         Files.writeString(key, HostKey.create().secretText());
-        assertTrue(assertThrows(ClusterException.class, () -> NodeKeysTest.doorOf(settings, keys))
+        assertTrue(assertThrows(ClusterException.class, () -> NodeKeysTest.authOf(settings, keys))
                 .getMessage()
                 .contains("does not belong"));
     }
@@ -138,7 +138,7 @@ class StrictCertificatesTest {
 
         NodeKeys restarted = new NodeKeys(settings, TokenFile.loadOrCreate(settings.tokenFile()));
         int port = LocalCluster.freePortBase(1);
-        try (ApiServer api = new ApiServer(routes, NodeKeysTest.doorOf(settings, restarted))) {
+        try (ApiServer api = new ApiServer(routes, NodeKeysTest.authOf(settings, restarted))) {
             api.start("127.0.0.1", port);
             connectStrictly(port, settings.data().resolve(TokenFile.AUTHORITY));
             assertAnswers(port, Trust.of(Files.writeString(dir.resolve("first.pem"), first.publicText())));
@@ -153,7 +153,7 @@ class StrictCertificatesTest {
         Path file = settings.data().resolve(TokenFile.AUTHORITY);
         Authority first = Authority.make("first", Instant.now());
         int port = LocalCluster.freePortBase(1);
-        try (ApiServer api = new ApiServer(routes, NodeKeysTest.doorOf(settings, keys))) {
+        try (ApiServer api = new ApiServer(routes, NodeKeysTest.authOf(settings, keys))) {
             api.start("127.0.0.1", port);
             keys.adopt(first, TlsStage.ACCEPTS);
             assertAnswers(port, Trust.of(file));
@@ -232,7 +232,7 @@ class StrictCertificatesTest {
         assertNotEquals(Files.readString(oldCopy), Files.readString(published));
         assertEquals("rw-r-----", PosixFilePermissions.toString(Files.getPosixFilePermissions(published)));
         int port = LocalCluster.freePortBase(1);
-        try (ApiServer api = new ApiServer(routes, NodeKeysTest.doorOf(settings, keys))) {
+        try (ApiServer api = new ApiServer(routes, NodeKeysTest.authOf(settings, keys))) {
             api.start("127.0.0.1", port);
             connectStrictly(port, published);
             assertThrows(IOException.class, () -> connectStrictly(port, oldCopy));

@@ -6,8 +6,8 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.chunk.file.ProcessContext;
-import dev.stardust.ops.launch.NodeAddressFile;
+import dev.stardust.chunk.store.file.ProcessContext;
+import dev.stardust.ops.setup.launch.NodeAddressFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

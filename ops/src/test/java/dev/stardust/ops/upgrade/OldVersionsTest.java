@@ -5,22 +5,22 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.chunk.file.SealedJson;
+import dev.stardust.chunk.store.file.SealedJson;
+import dev.stardust.cluster.kv.KvState;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.cluster.kv.Txn;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.cluster.registry.Txn;
-import dev.stardust.vm.catalog.HostEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.ReplicaEntry;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.VmEntry;
-import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.platform.DataLayout;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.HostEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.ReplicaEntry;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.VmEntry;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -71,7 +71,7 @@ class OldVersionsTest {
                 .boot(Boot.TEST_GUEST)
                 .build()
                 .withVolumes(List.of(new VolumeMount("data", "/data", false, 16)));
-        Picture picture = stateWith(
+        ClusterState state = stateWith(
                 Kind.VMS.put(
                         "db", VmEntry.builder().spec(vm).deployment("").host("").build()),
                 Kind.REPLICAS.put("data", ReplicaEntry.of("a", "00")));
@@ -80,23 +80,23 @@ class OldVersionsTest {
         Path delta = Files.createFile(volume.resolve("delta"));
         startWorker("0.4.0", "db");
 
-        assertRefused("run 'stardust stop db'", () -> OldWorkers.retireOutboxes(data, picture));
+        assertRefused("run 'stardust stop db'", () -> OldWorkers.retireOutboxes(data, state));
         assertTrue(Files.exists(outbox));
 
         killWorkers();
-        OldWorkers.retireOutboxes(data, picture);
+        OldWorkers.retireOutboxes(data, state);
         assertFalse(Files.exists(outbox));
         assertTrue(Files.exists(delta));
     }
 
     @Test
     void aNodeStartsUnlessAnOldOneResponds() {
-        Picture picture = stateWith(
+        ClusterState state = stateWith(
                 host("a", 7700, LEVEL_OF_03), host("b", 7710, LEVEL_OF_03), host("c", 7720, HostEntry.OLDEST_LEVEL));
-        OldNodes.requireNoneRuns(picture, "a", address -> false);
+        OldNodes.requireNoneRuns(state, "a", address -> false);
         assertRefused(
                 "runs on b. Stop the VMs and the node there",
-                () -> OldNodes.requireNoneRuns(picture, "a", address -> true));
+                () -> OldNodes.requireNoneRuns(state, "a", address -> true));
     }
 
     @Test
@@ -104,7 +104,7 @@ class OldVersionsTest {
         Op old = host("b", 7710, LEVEL_OF_03);
         OldNodes.requireNoneAlive(stateWith(old, host("c", 7720, HostEntry.OLDEST_LEVEL), Kind.ALIVE.put("c", "boot")));
 
-        Picture returned = stateWith(old, Kind.ALIVE.put("b", "boot"));
+        ClusterState returned = stateWith(old, Kind.ALIVE.put("b", "boot"));
         assertRefused("runs on b.", () -> OldNodes.requireNoneAlive(returned));
         ResolvedSpec vm = ResolvedSpec.builder()
                 .name("web")
@@ -140,8 +140,8 @@ class OldVersionsTest {
                 name, new HostEntry(name, HostAddress.ofPortBase("127.0.0.1", portBase), 1024, 2, null, false, level));
     }
 
-    private static Picture stateWith(Op... entries) {
-        return Picture.of(RegistryState.EMPTY
+    private static ClusterState stateWith(Op... entries) {
+        return ClusterState.of(KvState.EMPTY
                 .apply(1, 1, new Txn("test", List.of(), List.of(entries)))
                 .state());
     }

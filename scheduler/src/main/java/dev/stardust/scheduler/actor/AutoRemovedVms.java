@@ -1,9 +1,9 @@
 package dev.stardust.scheduler.actor;
 
-import dev.stardust.vm.actor.HostDesk;
-import dev.stardust.vm.actor.VmState;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.host.HostClient;
+import dev.stardust.vm.host.VmState;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.StateCache;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -17,15 +17,15 @@ import java.util.stream.Collectors;
  * such a VM after reading its output, so this only covers clients that have disconnected. Thread-safe.
  */
 final class AutoRemovedVms {
-    private final Catalog catalog;
-    private final HostDesk hosts;
+    private final StateCache stateCache;
+    private final HostClient hosts;
     private final Consumer<String> remove;
 
     /** The VMs that had exited at the previous check. */
     private Set<Ended> exited = Set.of();
 
-    AutoRemovedVms(Catalog catalog, HostDesk hosts, Consumer<String> remove) {
-        this.catalog = catalog;
+    AutoRemovedVms(StateCache stateCache, HostClient hosts, Consumer<String> remove) {
+        this.stateCache = stateCache;
         this.hosts = hosts;
         this.remove = remove;
     }
@@ -34,7 +34,7 @@ final class AutoRemovedVms {
     private record Ended(String vm, long sinceMs) {}
 
     void tick() {
-        ended(catalog.now()).thenAccept(this::checked);
+        ended(stateCache.now()).thenAccept(this::checked);
     }
 
     private synchronized void checked(Set<Ended> ended) {
@@ -43,14 +43,13 @@ final class AutoRemovedVms {
     }
 
     /** Returns the auto-removed VMs that have exited. Skips hosts that do not respond. */
-    private CompletionStage<Set<Ended>> ended(Picture picture) {
-        Map<String, Set<String>> byHost = picture.vms().entrySet().stream()
+    private CompletionStage<Set<Ended>> ended(ClusterState state) {
+        Map<String, Set<String>> byHost = state.vms().entrySet().stream()
                 .filter(vm -> Boolean.TRUE.equals(vm.getValue().passing()))
                 .map(Map.Entry::getKey)
-                .filter(picture.placements()::containsKey)
-                .collect(
-                        Collectors.groupingBy(vm -> picture.placements().get(vm).host(), Collectors.toSet()));
-        byHost.keySet().retainAll(picture.living());
+                .filter(state.placements()::containsKey)
+                .collect(Collectors.groupingBy(vm -> state.placements().get(vm).host(), Collectors.toSet()));
+        byHost.keySet().retainAll(state.living());
         Set<Ended> ended = ConcurrentHashMap.newKeySet();
         return CompletableFuture.allOf(byHost.entrySet().stream()
                         .map(host -> hosts.look(host.getKey())

@@ -2,10 +2,12 @@ package dev.stardust.scheduler.actor;
 
 import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.scheduler.host.Failover;
 import dev.stardust.scheduler.host.HostEventLogger;
 import dev.stardust.scheduler.host.SilentHosts;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.scheduler.request.SchedulerResponse;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.StateCache;
 import java.util.OptionalLong;
 import org.apache.pekko.actor.typed.ActorRef;
 import org.slf4j.Logger;
@@ -15,7 +17,7 @@ import org.slf4j.LoggerFactory;
 final class HostMonitor {
     private static final Logger LOG = LoggerFactory.getLogger(HostMonitor.class);
 
-    private final Catalog catalog;
+    private final StateCache stateCache;
     private final RequestQueue queue;
     private final SilentHosts silentHosts;
     private final EventLog events;
@@ -23,15 +25,15 @@ final class HostMonitor {
     private final ActorRef<SchedulerResponse> nobody;
 
     /** The last cluster state in which no VM needed a failover. */
-    private Picture checked;
+    private ClusterState checked;
 
     HostMonitor(
-            Catalog catalog,
+            StateCache stateCache,
             RequestQueue queue,
             SilentHosts silentHosts,
             EventLog events,
             ActorRef<SchedulerResponse> nobody) {
-        this.catalog = catalog;
+        this.stateCache = stateCache;
         this.queue = queue;
         this.silentHosts = silentHosts;
         this.events = events;
@@ -42,21 +44,21 @@ final class HostMonitor {
     /** Runs on every node, so that a new leader knows the earlier state of the hosts. */
     @SuppressWarnings("ReferenceEquality") // Each change creates a new Picture.
     void tick() {
-        Picture picture = catalog.now();
-        OptionalLong term = catalog.leaderTerm();
+        ClusterState state = stateCache.now();
+        OptionalLong term = stateCache.leaderTerm();
         try {
-            hostEvents.tick(picture, term.isPresent());
+            hostEvents.tick(state, term.isPresent());
             silentHosts.tick(System.nanoTime());
-            if (term.isEmpty() || picture == checked || queue.peek() instanceof Failover) {
+            if (term.isEmpty() || state == checked || queue.peek() instanceof Failover) {
                 return;
             }
-            if (Failover.isDue(picture)) {
+            if (Failover.isDue(state)) {
                 queue.addFirst(new Failover(term.getAsLong(), events, nobody));
                 return;
             }
         } catch (ClusterException e) {
             LOG.debug("cannot check for VMs that need a failover", e);
         }
-        checked = picture;
+        checked = state;
     }
 }

@@ -4,12 +4,18 @@ import dev.stardust.cluster.event.EventLog;
 import dev.stardust.scheduler.deploy.IdleClones;
 import dev.stardust.scheduler.host.SilentHosts;
 import dev.stardust.scheduler.job.ScheduledJobs;
+import dev.stardust.scheduler.move.AutomaticMoves;
 import dev.stardust.scheduler.move.MoveExecutor;
+import dev.stardust.scheduler.request.SchedulerCommand;
+import dev.stardust.scheduler.request.SchedulerResponse;
+import dev.stardust.scheduler.rollout.DeployParts;
+import dev.stardust.scheduler.rollout.Remove;
 import dev.stardust.scheduler.snapshot.DeploymentSchedules;
 import dev.stardust.scheduler.snapshot.ScheduledSnapshots;
-import dev.stardust.vm.actor.HostDesk;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.scheduler.snapshot.SnapshotDeployment;
+import dev.stardust.vm.host.HostClient;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.StateCache;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -23,8 +29,8 @@ import org.slf4j.LoggerFactory;
  * they may use its {@link RequestQueue} and must not block.
  */
 record PeriodicDuties(
-        Catalog catalog,
-        HostDesk hosts,
+        StateCache stateCache,
+        HostClient hosts,
         EventLog events,
         RequestQueue queue,
         ActorRef<SchedulerCommand> scheduler,
@@ -35,35 +41,36 @@ record PeriodicDuties(
     record Duty(Duration interval, Runnable tick) implements SchedulerCommand {}
 
     List<Duty> all(SilentHosts silentHosts, MoveExecutor moves, DeployParts deployParts) {
-        IdleClones idleClones = new IdleClones(catalog, hosts);
+        IdleClones idleClones = new IdleClones(stateCache, hosts);
         DeploymentSchedules schedules = new DeploymentSchedules();
         return List.of(
-                new Duty(Duration.ofMillis(250), new HostMonitor(catalog, queue, silentHosts, events, nobody)::tick),
-                onLeader(Duration.ofSeconds(1), new InterruptedRequests(catalog, queue, events, nobody)::tick),
-                onLeader(Duration.ofSeconds(1), new AutomaticMoves(catalog, hosts, moves)::tick),
+                new Duty(Duration.ofMillis(250), new HostMonitor(stateCache, queue, silentHosts, events, nobody)::tick),
+                onLeader(Duration.ofSeconds(1), new InterruptedRequests(stateCache, queue, events, nobody)::tick),
+                onLeader(Duration.ofSeconds(1), new AutomaticMoves(stateCache, hosts, moves)::tick),
                 onLeader(Duration.ofSeconds(1), () -> checkClones(idleClones)),
-                onLeader(Duration.ofSeconds(5), new ScheduledSnapshots(catalog, hosts, Instant::now)::tick),
-                onLeader(Duration.ofSeconds(5), new ScheduledJobs(catalog, hosts, events, Instant::now)::tick),
+                onLeader(Duration.ofSeconds(5), new ScheduledSnapshots(stateCache, hosts, Instant::now)::tick),
+                onLeader(Duration.ofSeconds(5), new ScheduledJobs(stateCache, hosts, events, Instant::now)::tick),
                 onLeader(Duration.ofSeconds(5), () -> queueSnapshots(schedules)),
                 onLeader(
                         Duration.ofSeconds(5),
-                        new AutoRemovedVms(catalog, hosts, vm -> scheduler.tell(new Remove(vm, false, nobody)))::tick),
+                        new AutoRemovedVms(stateCache, hosts, vm -> scheduler.tell(new Remove(vm, false, nobody)))
+                                ::tick),
                 new Duty(Duration.ofSeconds(5), deployParts::dropAbandoned),
-                onLeader(Duration.ofMinutes(10), new ExpiredSecrets(catalog)::tick));
+                onLeader(Duration.ofMinutes(10), new ExpiredSecrets(stateCache)::tick));
     }
 
     private Duty onLeader(Duration interval, Runnable tick) {
         return new Duty(interval, () -> {
-            if (catalog.leaderTerm().isPresent()) {
+            if (stateCache.leaderTerm().isPresent()) {
                 tick.run();
             }
         });
     }
 
     private void checkClones(IdleClones clones) {
-        BiPredicate<Picture, String> locks = queue.locks();
+        BiPredicate<ClusterState, String> locks = queue.locks();
         try {
-            clones.tick(vm -> locks.test(catalog.now(), vm));
+            clones.tick(vm -> locks.test(stateCache.now(), vm));
         } catch (IllegalArgumentException e) {
             LOG.debug("cannot check for idle clones", e);
         }
@@ -71,7 +78,7 @@ record PeriodicDuties(
 
     private void queueSnapshots(DeploymentSchedules schedules) {
         schedules
-                .due(catalog.now(), Instant.now())
+                .due(stateCache.now(), Instant.now())
                 .forEach(request -> queue.add(new SnapshotDeployment(request, nobody)));
     }
 }

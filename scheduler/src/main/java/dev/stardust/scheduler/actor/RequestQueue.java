@@ -1,9 +1,10 @@
 package dev.stardust.scheduler.actor;
 
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.RestoreEntry;
-import dev.stardust.vm.catalog.RolloutEntry;
+import dev.stardust.scheduler.request.SchedulerRequest;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.RestoreEntry;
+import dev.stardust.vm.state.RolloutEntry;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashMap;
@@ -61,17 +62,17 @@ final class RequestQueue {
     }
 
     /** Returns a test for the VMs that are locked now, which any thread may call. */
-    BiPredicate<Picture, String> locks() {
+    BiPredicate<ClusterState, String> locks() {
         List<Set<String>> taken = List.copyOf(running.values());
-        return (picture, vm) -> taken.stream().anyMatch(locked -> locked.contains(vm)) || isRollingOut(picture, vm);
+        return (state, vm) -> taken.stream().anyMatch(locked -> locked.contains(vm)) || isRollingOut(state, vm);
     }
 
     /** A stored rollout or restore locks its VMs even before this leader has resumed it. */
-    private static boolean isRollingOut(Picture picture, String vm) {
-        return picture.find(Kind.VMS, vm)
-                        .flatMap(entry -> picture.find(Kind.ROLLOUTS, entry.deployment()))
+    private static boolean isRollingOut(ClusterState state, String vm) {
+        return state.find(Kind.VMS, vm)
+                        .flatMap(entry -> state.find(Kind.ROLLOUTS, entry.deployment()))
                         .filter(RolloutEntry::active)
                         .isPresent()
-                || RestoreEntry.of(picture, vm).isPresent();
+                || RestoreEntry.of(state, vm).isPresent();
     }
 }

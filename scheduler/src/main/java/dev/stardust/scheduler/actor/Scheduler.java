@@ -5,12 +5,26 @@ import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.scheduler.host.Failover;
 import dev.stardust.scheduler.host.SilentHosts;
+import dev.stardust.scheduler.move.Move;
 import dev.stardust.scheduler.move.MoveExecutor;
-import dev.stardust.vm.actor.HostDesk;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.scheduler.move.MoveRequests;
+import dev.stardust.scheduler.move.RebalanceMove;
+import dev.stardust.scheduler.request.CompressedVmList;
+import dev.stardust.scheduler.request.RequestPlan;
+import dev.stardust.scheduler.request.RequestProgress;
+import dev.stardust.scheduler.request.SchedulerCommand;
+import dev.stardust.scheduler.request.SchedulerRequest;
+import dev.stardust.scheduler.request.SchedulerResponse;
+import dev.stardust.scheduler.rollout.Deploy;
+import dev.stardust.scheduler.rollout.DeployParts;
+import dev.stardust.scheduler.rollout.LargeRollout;
+import dev.stardust.scheduler.rollout.RolloutExecutor;
+import dev.stardust.vm.host.HostClient;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.StateCache;
 import java.time.Duration;
 import java.util.HashSet;
 import java.util.Iterator;
@@ -48,7 +62,7 @@ public final class Scheduler extends AbstractBehavior<SchedulerCommand> {
     /** Asks for the progress of a request. */
     public record Follow(String id, ActorRef<RequestProgress> replyTo) implements SchedulerCommand, ClusterMessage {}
 
-    private record Planned(SchedulerRequest request, String id, WishPlan plan, Throwable failure)
+    private record Planned(SchedulerRequest request, String id, RequestPlan plan, Throwable failure)
             implements SchedulerCommand {}
 
     private record ProgressUpdate(String id, RequestProgress progress) implements SchedulerCommand {}
@@ -57,8 +71,8 @@ public final class Scheduler extends AbstractBehavior<SchedulerCommand> {
 
     private record Due(Follow follow) implements SchedulerCommand {}
 
-    private final Catalog catalog;
-    private final HostDesk hosts;
+    private final StateCache stateCache;
+    private final HostClient hosts;
     private final SilentHosts silentHosts;
     private final EventLog events;
 
@@ -72,18 +86,18 @@ public final class Scheduler extends AbstractBehavior<SchedulerCommand> {
     private Scheduler(
             ActorContext<SchedulerCommand> context,
             TimerScheduler<SchedulerCommand> timers,
-            Catalog catalog,
+            StateCache stateCache,
             Hosts hosts,
             EventLog events) {
         super(context);
         this.events = events;
-        silentHosts = new SilentHosts(catalog);
-        this.catalog = catalog;
-        this.hosts = new HostDesk(hosts);
+        silentHosts = new SilentHosts(stateCache);
+        this.stateCache = stateCache;
+        this.hosts = new HostClient(hosts);
         MoveRequests requests = new MoveRequests(context.getSelf(), context.getSystem());
-        MoveExecutor moves = MoveExecutor.onLeader(catalog, this.hosts, events, requests::submit);
+        MoveExecutor moves = MoveExecutor.onLeader(stateCache, this.hosts, events, requests::submit);
         new PeriodicDuties(
-                        catalog,
+                        stateCache,
                         this.hosts,
                         events,
                         queue,
@@ -94,15 +108,15 @@ public final class Scheduler extends AbstractBehavior<SchedulerCommand> {
     }
 
     /** Creates a scheduler. */
-    public static Behavior<SchedulerCommand> create(Catalog catalog, Hosts hosts) {
-        return create(catalog, hosts, EventLog.inMemory());
+    public static Behavior<SchedulerCommand> create(StateCache stateCache, Hosts hosts) {
+        return create(stateCache, hosts, EventLog.inMemory());
     }
 
     /** Creates a scheduler that logs its automatic decisions as events. */
-    public static Behavior<SchedulerCommand> create(Catalog catalog, Hosts hosts, EventLog events) {
+    public static Behavior<SchedulerCommand> create(StateCache stateCache, Hosts hosts, EventLog events) {
 
         return Behaviors.setup(
-                context -> Behaviors.withTimers(timers -> new Scheduler(context, timers, catalog, hosts, events)));
+                context -> Behaviors.withTimers(timers -> new Scheduler(context, timers, stateCache, hosts, events)));
     }
 
     @Override
@@ -158,23 +172,24 @@ public final class Scheduler extends AbstractBehavior<SchedulerCommand> {
     }
 
     private boolean decides() {
-        return catalog.leaderTerm().isPresent();
+        return stateCache.leaderTerm().isPresent();
     }
 
-    private CompletionStage<WishPlan> decide(SchedulerRequest request, String id) {
-        BiPredicate<Picture, String> locks = queue.locks();
+    private CompletionStage<RequestPlan> decide(SchedulerRequest request, String id) {
+        BiPredicate<ClusterState, String> locks = queue.locks();
         AtomicLong plannedIn = new AtomicLong();
-        return catalog.change("planning a request", picture -> {
-                    OptionalLong term = catalog.leaderTerm();
+        return stateCache
+                .change("planning a request", state -> {
+                    OptionalLong term = stateCache.leaderTerm();
                     plannedIn.set(term.orElse(0));
                     if (term.isEmpty()) {
                         throw new IllegalStateException("this node is not the leader");
                     }
                     if (request.reserves()) {
-                        LargeRollout.requireAllWritten(picture);
+                        LargeRollout.requireAllWritten(state);
                     }
-                    WishPlan plan = request.plan(picture, id);
-                    picture.all(Kind.RESIZES).keySet().stream()
+                    RequestPlan plan = request.plan(state, id);
+                    state.all(Kind.RESIZES).keySet().stream()
                             .filter(plan.vms()::contains)
                             .findFirst()
                             .ifPresent(vm -> {
@@ -184,7 +199,7 @@ public final class Scheduler extends AbstractBehavior<SchedulerCommand> {
                                                 + " is busy: its size or devices are being changed. Wait for that to finish, and try again");
                             });
                     plan.vms().stream()
-                            .filter(vm -> locks.test(picture, vm))
+                            .filter(vm -> locks.test(state, vm))
                             .findFirst()
                             .ifPresent(vm -> {
                                 throw new ClusterException(
@@ -195,7 +210,7 @@ public final class Scheduler extends AbstractBehavior<SchedulerCommand> {
                             });
                     return plan.inTerm(term.getAsLong());
                 })
-                .thenCompose(plan -> plan.commitMore(catalog, plannedIn.get()));
+                .thenCompose(plan -> plan.commitMore(stateCache, plannedIn.get()));
     }
 
     private Behavior<SchedulerCommand> onPlanned(Planned m) {
@@ -211,14 +226,14 @@ public final class Scheduler extends AbstractBehavior<SchedulerCommand> {
         if (request instanceof Move move && move.why() != null) {
             events.addForVm(
                     move.attempt().vm(),
-                    catalog.now().idOf(move.attempt().vm()),
-                    "migrating to " + catalog.now().hostName(move.attempt().target()) + ", " + move.why());
+                    stateCache.now().idOf(move.attempt().vm()),
+                    "migrating to " + stateCache.now().hostName(move.attempt().target()) + ", " + move.why());
         }
         queue.started(m.id(), m.plan().vms());
         note(m.id(), RequestProgress.soFar(0, m.plan().changes().size()));
         CompletionStage<Void> work = CompletableFuture.completedFuture(m.plan().work())
-                .thenCompose(
-                        todo -> todo.run(catalog, hosts, progress -> self.tell(new ProgressUpdate(m.id(), progress))));
+                .thenCompose(todo ->
+                        todo.run(stateCache, hosts, progress -> self.tell(new ProgressUpdate(m.id(), progress))));
         getContext().pipeToSelf(work, (done, failure) -> new Finished(m, failure));
         if (m.request().isLong()) {
             m.request().replyTo().tell(decided(m));

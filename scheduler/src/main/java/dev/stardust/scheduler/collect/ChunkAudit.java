@@ -9,8 +9,8 @@ import dev.stardust.chunk.store.Pace;
 import dev.stardust.chunk.store.Root;
 import dev.stardust.chunk.store.WriterLease;
 import dev.stardust.cluster.ring.HashRing;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Roots;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Roots;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.BitSet;
@@ -48,16 +48,16 @@ public final class ChunkAudit {
     private boolean broken;
 
     /** @param damaged the fingerprints of the chunks that a scrub has quarantined; they are fetched whichever shard they are in */
-    public ChunkAudit(ChunkNode node, Picture picture, Set<Long> damaged, Pace pace, ChunkMover.Readers readers) {
+    public ChunkAudit(ChunkNode node, ClusterState state, Set<Long> damaged, Pace pace, ChunkMover.Readers readers) {
         this.readers = readers;
         this.node = node;
         this.damaged = damaged;
         this.pace = pace;
         HashRing ring = node.currentRing();
-        Holders holders = new Holders(ring, picture.living());
+        Holders holders = new Holders(ring, state.living());
         // A host that is down is expected back, whereas a full one has a substitute.
         Set<String> roomy = new HashSet<>(ring.members());
-        roomy.removeAll(picture.full());
+        roomy.removeAll(state.full());
         Holders writable = new Holders(ring, roomy);
         for (int shard = 0; shard < HashRing.SHARDS; shard++) {
             first.set(shard, holders.of(shard).indexOf(node.host()) == 0);

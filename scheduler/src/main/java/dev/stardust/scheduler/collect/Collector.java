@@ -5,25 +5,25 @@ import dev.stardust.chunk.s3.BucketTier;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.event.EventLog;
+import dev.stardust.cluster.kv.KvStore;
+import dev.stardust.cluster.kv.WatchEvent;
 import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.metrics.Measurements;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.registry.Registry;
-import dev.stardust.cluster.registry.WatchEvent;
 import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;
-import dev.stardust.scheduler.collect.HostCollection.Answer;
+import dev.stardust.scheduler.collect.HostCollection.Response;
 import dev.stardust.scheduler.collect.HostCollection.Step;
 import dev.stardust.scheduler.collect.HostCollection.Verb;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.ClusterSetting;
-import dev.stardust.vm.catalog.HostEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.LowSpace;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Roots;
+import dev.stardust.vm.state.ClusterSetting;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.HostEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.LowSpace;
+import dev.stardust.vm.state.Roots;
+import dev.stardust.vm.state.StateCache;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -59,13 +59,13 @@ public final class Collector implements AutoCloseable {
      */
     private static final RetryPolicy SETTLING = RetryPolicy.POLL.within(Duration.ofHours(2));
 
-    private final Registry registry;
-    private final Catalog catalog;
+    private final KvStore kvStore;
+    private final StateCache stateCache;
     private final Hosts hosts;
     private final EventLog events;
     private final HostCollection local;
     private final BucketTier buckets;
-    private final Registry.Watch watch;
+    private final KvStore.Watch watch;
     private final Lane lane = Background.shared().lane("collector");
 
     /** Initially true, because a new leader does not know what was removed earlier. */
@@ -80,19 +80,19 @@ public final class Collector implements AutoCloseable {
 
     /** Creates a collector that also collects the cluster's buckets. */
     public Collector(
-            Registry registry,
-            Catalog catalog,
+            KvStore kvStore,
+            StateCache stateCache,
             Hosts hosts,
             EventLog events,
             HostCollection local,
             BucketTier buckets) {
-        this.registry = registry;
+        this.kvStore = kvStore;
         this.local = local;
         this.buckets = buckets;
-        this.catalog = catalog;
+        this.stateCache = stateCache;
         this.hosts = hosts;
         this.events = events;
-        watch = registry.watch("", event -> {
+        watch = kvStore.watch("", event -> {
             String key = event instanceof WatchEvent.Deleted gone
                     ? gone.key()
                     : event instanceof WatchEvent.Written written
@@ -101,7 +101,7 @@ public final class Collector implements AutoCloseable {
             if (key != null && (Roots.mayNameChunks(key) || key.startsWith(Kind.GARBAGE.key("")))) {
                 removed = true; // A write may also replace an entry that referenced chunks.
             } else if (BucketState.UNENCRYPTED.equals(key)
-                    && catalog.leaderTerm().isPresent()) {
+                    && stateCache.leaderTerm().isPresent()) {
                 encryptionWaits = true;
             }
         });
@@ -109,7 +109,7 @@ public final class Collector implements AutoCloseable {
     }
 
     private long limitedBySpace(long waitMs) {
-        return LowSpace.onAnyHost(catalog.now()) ? Math.min(waitMs, LOW_SPACE_WAIT_MS) : waitMs;
+        return LowSpace.onAnyHost(stateCache.now()) ? Math.min(waitMs, LOW_SPACE_WAIT_MS) : waitMs;
     }
 
     private void collectIfDue() {
@@ -125,11 +125,11 @@ public final class Collector implements AutoCloseable {
                         + ENCRYPTION.delay(++encryptionAttempts).toNanos();
             }
         }
-        Picture picture = catalog.now();
-        long afterMs = limitedBySpace(ClusterSetting.COLLECT_AFTER.ms(picture));
+        ClusterState clusterState = stateCache.now();
+        long afterMs = limitedBySpace(ClusterSetting.COLLECT_AFTER.ms(clusterState));
         if (!removed
-                || catalog.leaderTerm().isEmpty()
-                || !ClusterSetting.COLLECT.isOn(picture)
+                || stateCache.leaderTerm().isEmpty()
+                || !ClusterSetting.COLLECT.isOn(clusterState)
                 || System.nanoTime() - quietSinceNs < TimeUnit.MILLISECONDS.toNanos(afterMs)) {
             return;
         }
@@ -163,12 +163,12 @@ public final class Collector implements AutoCloseable {
     }
 
     private Map<String, Long> collectOnAllHosts(boolean automatic, long graceMs) {
-        Picture picture = catalog.current().toCompletableFuture().join();
-        requireAll(picture);
+        ClusterState clusterState = stateCache.current().toCompletableFuture().join();
+        requireAll(clusterState);
         if (local != null) {
-            UnusedPrefetchLists.remove(registry, local.pieces());
+            UnusedPrefetchLists.remove(kvStore, local.pieces());
         }
-        Round round = new Round(UUID.randomUUID().toString(), picture);
+        Round round = new Round(UUID.randomUUID().toString(), clusterState);
         try {
             Map<String, Long> freed = round.run(automatic, graceMs);
             long bytes = freed.values().stream().mapToLong(Long::longValue).sum();
@@ -177,17 +177,18 @@ public final class Collector implements AutoCloseable {
             }
             return freed;
         } finally {
-            picture.hosts().keySet().forEach(host -> round.ask(host, Verb.END, 0, List.of()));
+            clusterState.hosts().keySet().forEach(host -> round.ask(host, Verb.END, 0, List.of()));
         }
     }
 
     /** Refuses a collection unless every host can take part. Only a host's own node knows which chunks its VMs use. */
-    public static void requireAll(Picture picture) {
-        picture.hosts().forEach((host, entry) -> {
-            if (!picture.living().contains(host)) {
+    public static void requireAll(ClusterState clusterState) {
+        clusterState.hosts().forEach((host, entry) -> {
+            if (!clusterState.living().contains(host)) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
-                        "host " + entry.name() + " " + picture.stateOf(host).words()
+                        "host " + entry.name() + " "
+                                + clusterState.stateOf(host).words()
                                 + ", and garbage collection needs all hosts. Start its node, or if it is permanently lost, run 'stardust node rm "
                                 + entry.name() + "'");
             }
@@ -206,15 +207,15 @@ public final class Collector implements AutoCloseable {
 
     private final class Round {
         private final String id;
-        private final Picture picture;
+        private final ClusterState clusterState;
 
-        Round(String id, Picture picture) {
+        Round(String id, ClusterState clusterState) {
             this.id = id;
-            this.picture = picture;
+            this.clusterState = clusterState;
         }
 
         Map<String, Long> run(boolean automatic, long graceMs) {
-            SortedSet<String> all = new TreeSet<>(picture.hosts().keySet());
+            SortedSet<String> all = new TreeSet<>(clusterState.hosts().keySet());
             begin(all, automatic ? HostCollection.AUTOMATIC : 0);
             // Only after BEGIN on all hosts: earlier work on one host may have found chunks on another host that did
             // not record the use.
@@ -259,7 +260,7 @@ public final class Collector implements AutoCloseable {
                     .allMatch(host -> step(host, Verb.BEGIN, kind, List.of()).done())) {
                 sleep(RetryPolicy.POLL.delayMs());
             }
-            Picture afterWait = catalog.current().toCompletableFuture().join();
+            ClusterState afterWait = stateCache.current().toCompletableFuture().join();
             requireAll(afterWait);
             if (!all.containsAll(afterWait.hosts().keySet())) {
                 // The new host's VMs may already use chunks that no other host knows about.
@@ -294,7 +295,7 @@ public final class Collector implements AutoCloseable {
             if (!busy.isEmpty()) {
                 throw new ClusterException(
                         ErrorCode.TIMEOUT,
-                        "host " + picture.hostName(busy.get(0))
+                        "host " + clusterState.hostName(busy.get(0))
                                 + " has been busy with an import or similar work for hours, which blocks garbage collection");
             }
         }
@@ -316,7 +317,8 @@ public final class Collector implements AutoCloseable {
             await(all, Verb.FREE);
             Map<String, Long> freed = new TreeMap<>();
             all.forEach(host -> freed.put(
-                    picture.hostName(host), step(host, Verb.FREE, 0, List.of()).freedBytes()));
+                    clusterState.hostName(host),
+                    step(host, Verb.FREE, 0, List.of()).freedBytes()));
             return freed;
         }
 
@@ -329,7 +331,7 @@ public final class Collector implements AutoCloseable {
         private List<String> gatherRoots(Set<String> all) {
             Set<String> roots = new TreeSet<>();
             for (String host : all) {
-                Answer page = Answer.of(false);
+                Response page = Response.of(false);
                 for (int from = 0; !page.done(); from += HostCollection.PAGE) {
                     page = step(host, Verb.TELL, from, List.of());
                     roots.addAll(page.roots());
@@ -338,16 +340,17 @@ public final class Collector implements AutoCloseable {
             return List.copyOf(roots);
         }
 
-        private Answer step(String host, Verb verb, int from, List<String> roots) {
-            Answer answer = ask(host, verb, from, roots).toCompletableFuture().join();
+        private Response step(String host, Verb verb, int from, List<String> roots) {
+            Response answer = ask(host, verb, from, roots).toCompletableFuture().join();
             if (!answer.error().isEmpty()) {
-                throw new ClusterException(ErrorCode.REFUSED, "host " + picture.hostName(host) + ": " + answer.error());
+                throw new ClusterException(
+                        ErrorCode.REFUSED, "host " + clusterState.hostName(host) + ": " + answer.error());
             }
             return answer;
         }
 
-        CompletionStage<Answer> ask(String host, Verb verb, int from, List<String> roots) {
-            return hosts.<Step, Answer>ask(
+        CompletionStage<Response> ask(String host, Verb verb, int from, List<String> roots) {
+            return hosts.<Step, Response>ask(
                     host,
                     HostCollection.NAME,
                     STEP_TIMEOUT,

@@ -7,15 +7,15 @@ import dev.stardust.chunk.store.Root;
 import dev.stardust.chunk.store.SweepReport;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
+import dev.stardust.cluster.kv.KvState;
+import dev.stardust.cluster.kv.KvStore;
+import dev.stardust.cluster.kv.WatchEvent;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ClusterMessage;
-import dev.stardust.cluster.registry.Registry;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.cluster.registry.WatchEvent;
-import dev.stardust.vm.actor.LocalRoots;
-import dev.stardust.vm.catalog.Roots;
-import dev.stardust.vm.image.LayerFiles;
+import dev.stardust.vm.boot.LayerFiles;
+import dev.stardust.vm.host.service.LocalRoots;
+import dev.stardust.vm.state.Roots;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
@@ -72,7 +72,7 @@ public final class HostCollection implements AutoCloseable {
      * @param from for {@link Verb#TELL}, the index of the first root to report; for {@link Verb#BEGIN}, 1 if the
      *     collection is automatic
      */
-    public record Step(String id, Verb verb, int from, List<String> roots, ActorRef<Answer> replyTo)
+    public record Step(String id, Verb verb, int from, List<String> roots, ActorRef<Response> replyTo)
             implements ClusterMessage {}
 
     /**
@@ -80,13 +80,13 @@ public final class HostCollection implements AutoCloseable {
      *
      * @param error the error message; empty on success
      */
-    public record Answer(boolean done, List<String> roots, long freedBytes, String error) implements ClusterMessage {
-        static Answer of(boolean done) {
-            return new Answer(done, List.of(), 0, "");
+    public record Response(boolean done, List<String> roots, long freedBytes, String error) implements ClusterMessage {
+        static Response of(boolean done) {
+            return new Response(done, List.of(), 0, "");
         }
     }
 
-    private final Registry registry;
+    private final KvStore kvStore;
     private final ChunkNode chunks;
     private final Path data;
     private final Lane lane = Background.shared().lane("collection");
@@ -112,7 +112,7 @@ public final class HostCollection implements AutoCloseable {
          */
         private final Roots all = new Roots();
 
-        private final Registry.Watch watch = registry.watch(events -> events.forEach(this::onEvent));
+        private final KvStore.Watch watch = kvStore.watch(events -> events.forEach(this::onEvent));
         private volatile String spoiled = "";
         private volatile Roots needed;
         private CompletableFuture<Boolean> marked;
@@ -137,7 +137,7 @@ public final class HostCollection implements AutoCloseable {
         }
 
         void read(Roots into) {
-            RegistryState state = registry.current().toCompletableFuture().join();
+            KvState state = kvStore.current().toCompletableFuture().join();
             synchronized (this) {
                 state.under("").forEach(into::add);
             }
@@ -175,8 +175,8 @@ public final class HostCollection implements AutoCloseable {
     }
 
     /** @param data the node's data directory */
-    public HostCollection(Registry registry, ChunkNode chunks, Path data) {
-        this.registry = registry;
+    public HostCollection(KvStore kvStore, ChunkNode chunks, Path data) {
+        this.kvStore = kvStore;
         this.chunks = chunks;
         this.data = data;
     }
@@ -207,15 +207,15 @@ public final class HostCollection implements AutoCloseable {
         return chunks.tier();
     }
 
-    private Answer answer(Step step) {
+    private Response answer(Step step) {
         try {
             if (run == null || !run.id.equals(step.id())) {
-                return Answer.of(begin(step));
+                return Response.of(begin(step));
             }
             lastStepNs = System.nanoTime();
             return execute(step);
         } catch (IOException | RuntimeException e) {
-            return new Answer(false, List.of(), 0, Causes.text(e));
+            return new Response(false, List.of(), 0, Causes.text(e));
         }
     }
 
@@ -235,12 +235,12 @@ public final class HostCollection implements AutoCloseable {
         return true;
     }
 
-    private Answer execute(Step step) throws IOException {
+    private Response execute(Step step) throws IOException {
         switch (step.verb()) {
             case BEGIN -> {} // Repeated while the collection waits for another host.
             case HOLD -> run.marking.hold();
             case SETTLE -> {
-                return Answer.of(run.marking.isSettled());
+                return Response.of(run.marking.isSettled());
             }
             case TELL -> {
                 if (step.from() == 0) {
@@ -248,24 +248,24 @@ public final class HostCollection implements AutoCloseable {
                 }
                 List<String> told = run.local.told();
                 int to = Math.min(told.size(), step.from() + PAGE);
-                return new Answer(to == told.size(), List.copyOf(told.subList(step.from(), to)), 0, "");
+                return new Response(to == told.size(), List.copyOf(told.subList(step.from(), to)), 0, "");
             }
             case KEEP -> run.keep(step.roots());
             case MARK -> {
                 run.marked = run.marked == null ? CompletableFuture.supplyAsync(run::mark, freeing) : run.marked;
-                return Answer.of(run.marked.isDone() && run.marked.join());
+                return Response.of(run.marked.isDone() && run.marked.join());
             }
             case FREE -> {
                 Run now = run;
                 run.freed = run.freed == null ? run.marked.thenApplyAsync(marked -> now.free(), freeing) : run.freed;
                 lastFreeing = run.freed;
                 return run.freed.isDone()
-                        ? new Answer(true, List.of(), run.freed.join().freedBytes() + run.freedLayerBytes, "")
-                        : Answer.of(false);
+                        ? new Response(true, List.of(), run.freed.join().freedBytes() + run.freedLayerBytes, "")
+                        : Response.of(false);
             }
             case END -> end();
         }
-        return Answer.of(true);
+        return Response.of(true);
     }
 
     private void end() {

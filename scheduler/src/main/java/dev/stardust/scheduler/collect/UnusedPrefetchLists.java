@@ -5,14 +5,14 @@ import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.ring.Batches;
 import dev.stardust.chunk.store.ChunkSink;
 import dev.stardust.chunk.store.ChunkSource;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.Registry;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.cluster.registry.Txn;
-import dev.stardust.vm.catalog.ImageEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Roots;
+import dev.stardust.cluster.kv.KvState;
+import dev.stardust.cluster.kv.KvStore;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.cluster.kv.Txn;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.ImageEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.Roots;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
@@ -41,10 +41,10 @@ final class UnusedPrefetchLists {
     private UnusedPrefetchLists() {}
 
     /** Blocks. If a disk comes into use meanwhile, its next boot records the list again. */
-    static void remove(Registry registry, ChunkSource pieces) {
+    static void remove(KvStore kvStore, ChunkSource pieces) {
         try {
-            for (List<Op> batch : Batches.of(deletions(registry.now(), pieces), KEYS_PER_TRANSACTION)) {
-                registry.commit(new Txn(UUID.randomUUID().toString(), List.of(), batch))
+            for (List<Op> batch : Batches.of(deletions(kvStore.now(), pieces), KEYS_PER_TRANSACTION)) {
+                kvStore.commit(new Txn(UUID.randomUUID().toString(), List.of(), batch))
                         .toCompletableFuture()
                         .join();
             }
@@ -54,13 +54,13 @@ final class UnusedPrefetchLists {
         }
     }
 
-    static List<Op> deletions(RegistryState state, ChunkSource pieces) {
+    static List<Op> deletions(KvState state, ChunkSource pieces) {
         Set<String> unused = new TreeSet<>();
         state.under(Kind.FIRST_READS.key("")).forEach(entry -> unused.add(entry.key()));
         Roots roots = new Roots();
         state.under("").forEach(roots::add);
         roots.manifests().forEach(id -> unused.remove(Kind.FIRST_READS.key(id.hex())));
-        for (ImageEntry image : Picture.of(state).all(Kind.IMAGES).values()) {
+        for (ImageEntry image : ClusterState.of(state).all(Kind.IMAGES).values()) {
             if (!unused.isEmpty()) {
                 String rootDisk = image.defaultRootDisk((disk, bytes) -> enlargedId(disk, bytes, pieces));
                 unused.remove(Kind.FIRST_READS.key(rootDisk));

@@ -2,17 +2,17 @@ package dev.stardust.scheduler.deploy;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Revision;
-import dev.stardust.vm.catalog.RolloutEntry;
-import dev.stardust.vm.catalog.VmEntry;
-import dev.stardust.vm.spec.FolderWriters;
+import dev.stardust.vm.spec.BindWriters;
 import dev.stardust.vm.spec.StartOrder;
 import dev.stardust.vm.spec.Startup;
 import dev.stardust.vm.spec.Update;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.spec.Workload;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.Revision;
+import dev.stardust.vm.state.RolloutEntry;
+import dev.stardust.vm.state.VmEntry;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -30,8 +30,8 @@ public final class ApplicationPlan {
     private ApplicationPlan() {}
 
     /** Refuses a deploy that a held update or a missing health check would get wrong. */
-    public static void requirePossible(Picture picture, String deployment, List<VmEntry> wanted) {
-        if (RolloutEntry.held(picture, deployment).isPresent()) {
+    public static void requirePossible(ClusterState state, String deployment, List<VmEntry> wanted) {
+        if (RolloutEntry.held(state, deployment).isPresent()) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
                     "cannot change deployment " + deployment
@@ -68,34 +68,34 @@ public final class ApplicationPlan {
         });
     }
 
-    private static FolderWriters writersOf(List<VmEntry> vms) {
-        FolderWriters writers = new FolderWriters();
+    private static BindWriters writersOf(List<VmEntry> vms) {
+        BindWriters writers = new BindWriters();
         vms.forEach(vm -> writers.add(
                 vm.spec().name(), vm.spec().hypervisor(), vm.ruled(), vm.spec().extras()));
         return writers;
     }
 
     /** The last revision of a halted deploy may depend on a job that has failed. */
-    public static void requireNotHalted(Picture picture, String deployment) {
-        if (picture.find(Kind.ROLLOUTS, deployment)
+    public static void requireNotHalted(ClusterState state, String deployment) {
+        if (state.find(Kind.ROLLOUTS, deployment)
                 .filter(rollout -> rollout.state() == RolloutEntry.State.HALTED && rollout.ordered() != null)
                 .isPresent()) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
                     "cannot scale, start or partly change deployment " + deployment
                             + ": its last deploy has halted. Deploy a working file first"
-                            + (Revision.all(picture, deployment).size() > 1
+                            + (Revision.all(state, deployment).size() > 1
                                     ? ", or run 'stardust deployment rollback " + deployment + "'"
                                     : ""));
         }
     }
 
     /** A deploy of some VMs must neither undo a later deploy, nor continue a halted one without its jobs. */
-    public static void requireCurrent(Picture picture, String deployment, Revision file) {
-        Map.Entry<Integer, Revision> last = Revision.all(picture, deployment).lastEntry();
+    public static void requireCurrent(ClusterState state, String deployment, Revision file) {
+        Map.Entry<Integer, Revision> last = Revision.all(state, deployment).lastEntry();
         if (last == null
                 || !last.getValue().describesSameVms(file)
-                || picture.find(Kind.ROLLOUTS, deployment).isPresent()) {
+                || state.find(Kind.ROLLOUTS, deployment).isPresent()) {
             throw new ClusterException(
                     ErrorCode.CONFLICT, "deployment " + deployment + " was changed at the same time");
         }

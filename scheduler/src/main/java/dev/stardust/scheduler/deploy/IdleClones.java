@@ -4,17 +4,17 @@ import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.vm.actor.HostActor;
-import dev.stardust.vm.actor.HostDesk;
-import dev.stardust.vm.actor.NetworkRequest;
-import dev.stardust.vm.actor.ReasonCode;
-import dev.stardust.vm.actor.StopCause;
-import dev.stardust.vm.actor.VmReply;
-import dev.stardust.vm.actor.VmState;
-import dev.stardust.vm.actor.VmView;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.host.HostActor;
+import dev.stardust.vm.host.HostClient;
+import dev.stardust.vm.host.NetworkRequest;
+import dev.stardust.vm.host.ReasonCode;
+import dev.stardust.vm.host.StopCause;
+import dev.stardust.vm.host.VmReply;
+import dev.stardust.vm.host.VmState;
+import dev.stardust.vm.host.VmView;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.StateCache;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
@@ -42,29 +42,28 @@ public final class IdleClones {
 
     private record Use(long packets, long sinceNs) {}
 
-    private final Catalog catalog;
-    private final HostDesk hosts;
+    private final StateCache stateCache;
+    private final HostClient hosts;
     private final Set<String> busy = ConcurrentHashMap.newKeySet();
     private final Map<String, Use> uses = new ConcurrentHashMap<>();
 
-    public IdleClones(Catalog catalog, HostDesk hosts) {
-        this.catalog = catalog;
+    public IdleClones(StateCache stateCache, HostClient hosts) {
+        this.stateCache = stateCache;
         this.hosts = hosts;
     }
 
     /** Checks each clone, unless {@code locked} says that another request is working on one of its VMs. */
     public void tick(Predicate<String> locked) {
-        Picture picture = catalog.now();
-        uses.keySet().retainAll(picture.all(Kind.CLONES).keySet());
-        picture.all(Kind.CLONES).forEach((deployment, entry) -> {
-            Collection<String> vms = picture.index().vmsOf(deployment);
-            if (vms.stream()
-                    .anyMatch(vm -> locked.test(vm) || picture.goingTo(vm).isPresent())) {
+        ClusterState state = stateCache.now();
+        uses.keySet().retainAll(state.all(Kind.CLONES).keySet());
+        state.all(Kind.CLONES).forEach((deployment, entry) -> {
+            Collection<String> vms = state.index().vmsOf(deployment);
+            if (vms.stream().anyMatch(vm -> locked.test(vm) || state.goingTo(vm).isPresent())) {
                 uses.remove(deployment);
             } else if (entry.idleS() != null && busy.add(deployment)) {
                 Background.shared().run("idle-" + deployment, () -> {
                     try {
-                        check(picture, deployment, entry.idleS());
+                        check(state, deployment, entry.idleS());
                     } catch (CompletionException | ClusterException e) {
                         uses.remove(deployment);
                         LOG.debug("cannot check whether {} is idle: {}", deployment, Causes.text(e));
@@ -76,26 +75,25 @@ public final class IdleClones {
         });
     }
 
-    private void check(Picture picture, String deployment, int idleS) {
-        List<VmView> vms =
-                each(
-                                picture.index().vmsOf(deployment),
-                                vm -> hosts.look(picture.placed(vm).host(), vm))
-                        .stream()
-                        .flatMap(Optional::stream)
-                        .filter(vm -> !StartGate.isDown(vm))
-                        .toList();
+    private void check(ClusterState state, String deployment, int idleS) {
+        List<VmView> vms = each(
+                        state.index().vmsOf(deployment),
+                        vm -> hosts.look(state.placed(vm).host(), vm))
+                .stream()
+                .flatMap(Optional::stream)
+                .filter(vm -> !StartGate.isDown(vm))
+                .toList();
         List<String> running = names(vms, vm -> vm.in(VmState.RUNNING));
         List<String> sleeping = names(vms, vm -> vm.in(VmState.SLEEPING));
         // An earlier leader may have died between the pause and the sleep.
         List<String> paused = names(vms, vm -> vm.in(VmState.PAUSED) && vm.reasonCode() == ReasonCode.IDLE_CLONE);
         if (running.size() < vms.size() || running.isEmpty()) {
             uses.remove(deployment);
-            act(picture, paused, HostActor.Verb.UNPAUSE);
-            act(picture, running.isEmpty() && paused.isEmpty() ? List.of() : sleeping, HostActor.Verb.WAKE);
+            act(state, paused, HostActor.Verb.UNPAUSE);
+            act(state, running.isEmpty() && paused.isEmpty() ? List.of() : sleeping, HostActor.Verb.WAKE);
             return;
         }
-        long packets = each(running, vm -> outsidePackets(picture, vm)).stream()
+        long packets = each(running, vm -> outsidePackets(state, vm)).stream()
                 .mapToLong(Long::longValue)
                 .sum();
         Use use = uses.merge(
@@ -103,10 +101,10 @@ public final class IdleClones {
         if (System.nanoTime() - use.sinceNs() >= TimeUnit.SECONDS.toNanos(idleS)) {
             uses.remove(deployment);
             // A VM that still ran would wake the others with its packets. A VM with an open session refuses.
-            if (act(picture, running, HostActor.Verb.PAUSE)) {
-                act(picture, running, HostActor.Verb.SLEEP);
+            if (act(state, running, HostActor.Verb.PAUSE)) {
+                act(state, running, HostActor.Verb.SLEEP);
             } else {
-                act(picture, running, HostActor.Verb.UNPAUSE);
+                act(state, running, HostActor.Verb.UNPAUSE);
             }
         }
     }
@@ -115,9 +113,9 @@ public final class IdleClones {
         return vms.stream().filter(selected).map(VmView::name).toList();
     }
 
-    private CompletionStage<Long> outsidePackets(Picture picture, String vm) {
+    private CompletionStage<Long> outsidePackets(ClusterState state, String vm) {
         return hosts.<NetworkRequest.Response>ask(
-                        picture.placed(vm).host(),
+                        state.placed(vm).host(),
                         COUNT_TIMEOUT,
                         "counting the requests to " + vm,
                         replyTo -> new NetworkRequest(NetworkRequest.Verb.COUNT_REQUESTS, vm, 0, replyTo))
@@ -130,14 +128,15 @@ public final class IdleClones {
                 });
     }
 
-    private boolean act(Picture picture, List<String> vms, HostActor.Verb verb) {
+    private boolean act(ClusterState state, List<String> vms, HostActor.Verb verb) {
         return each(
                         vms,
                         vm -> hosts.tell(
-                                picture.placed(vm).host(),
+                                state.placed(vm).host(),
                                 vm,
                                 ACT_TIMEOUT,
-                                replyTo -> new HostActor.Act(vm, verb, null, StopCause.IDLE_CLONE, replyTo)))
+                                replyTo ->
+                                        new HostActor.LifecycleRequest(vm, verb, null, StopCause.IDLE_CLONE, replyTo)))
                 .stream()
                 .allMatch(VmReply::ok);
     }

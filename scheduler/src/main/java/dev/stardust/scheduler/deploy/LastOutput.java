@@ -1,8 +1,8 @@
 package dev.stardust.scheduler.deploy;
 
-import dev.stardust.vm.actor.GuestRequest;
-import dev.stardust.vm.actor.HostDesk;
-import dev.stardust.vm.actor.LogPart;
+import dev.stardust.vm.host.GuestRequest;
+import dev.stardust.vm.host.HostClient;
+import dev.stardust.vm.host.LogOutput;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
@@ -22,7 +22,7 @@ public final class LastOutput {
     private LastOutput() {}
 
     /** Returns text to append to the message; empty if the log is empty or cannot be read. */
-    public static CompletionStage<String> of(HostDesk hosts, String host, String vm) {
+    public static CompletionStage<String> of(HostClient hosts, String host, String vm) {
         return read(hosts, host, vm, 0, "", MAX_PARTS)
                 .thenApply(text -> {
                     List<String> lines =
@@ -39,8 +39,8 @@ public final class LastOutput {
     }
 
     private static CompletionStage<String> read(
-            HostDesk hosts, String host, String vm, long offset, String before, int parts) {
-        return hosts.<LogPart>ask(
+            HostClient hosts, String host, String vm, long offset, String before, int parts) {
+        return hosts.<LogOutput>ask(
                         host,
                         TIMEOUT,
                         "reading the log of " + vm,

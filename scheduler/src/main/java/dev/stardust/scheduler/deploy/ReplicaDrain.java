@@ -1,12 +1,12 @@
 package dev.stardust.scheduler.deploy;
 
-import dev.stardust.vm.actor.HostDesk;
-import dev.stardust.vm.actor.NetworkRequest;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.NetworkMember;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.network.ClusterInterface;
+import dev.stardust.vm.host.HostClient;
+import dev.stardust.vm.host.NetworkRequest;
 import dev.stardust.vm.spec.Update;
+import dev.stardust.vm.spec.network.ClusterInterface;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.NetworkMember;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.Collections;
@@ -27,10 +27,10 @@ public final class ReplicaDrain {
      *
      * @param update null if the deploy changes all VMs at once
      */
-    public static CompletionStage<?> before(String vm, Update update, Picture picture, HostDesk hosts) {
+    public static CompletionStage<?> before(String vm, Update update, ClusterState state, HostClient hosts) {
         NetworkMember member =
-                update == null ? null : NetworkMember.find(picture, vm).orElse(null);
-        if (member == null || update.drainLimitS() == 0 || !hasSubstitute(member, picture)) {
+                update == null ? null : NetworkMember.find(state, vm).orElse(null);
+        if (member == null || update.drainLimitS() == 0 || !hasSubstitute(member, state)) {
             return CompletableFuture.completedStage(null);
         }
         return hosts.<NetworkRequest.Response>ask(
@@ -42,15 +42,15 @@ public final class ReplicaDrain {
     }
 
     /** Draining the only VM of a service would only make its outage longer. */
-    private static boolean hasSubstitute(NetworkMember member, Picture picture) {
+    private static boolean hasSubstitute(NetworkMember member, ClusterState state) {
         ClusterInterface own = member.settings();
         // The VM's own replicas come first, so that a large update does not search all members for each VM.
-        String group = picture.vms().get(member.vm()).replicaGroupOrGuess();
-        List<String> replicas = picture.namesUnder(Kind.ADDRESSES, group + "-");
+        String group = state.vms().get(member.vm()).replicaGroupOrGuess();
+        List<String> replicas = state.namesUnder(Kind.ADDRESSES, group + "-");
         return member.service() == NetworkMember.Service.IN
-                && Stream.of(replicas, picture.all(Kind.ADDRESSES).keySet())
+                && Stream.of(replicas, state.all(Kind.ADDRESSES).keySet())
                         .flatMap(Collection::stream)
-                        .flatMap(vm -> NetworkMember.find(picture, vm).stream())
+                        .flatMap(vm -> NetworkMember.find(state, vm).stream())
                         .filter(other ->
                                 !other.vm().equals(member.vm()) && other.service() != NetworkMember.Service.OUT)
                         .map(NetworkMember::settings)

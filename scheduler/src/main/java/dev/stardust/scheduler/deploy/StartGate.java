@@ -1,10 +1,10 @@
 package dev.stardust.scheduler.deploy;
 
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.vm.actor.VmReply;
-import dev.stardust.vm.actor.VmState;
-import dev.stardust.vm.actor.VmView;
-import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.host.VmReply;
+import dev.stardust.vm.host.VmState;
+import dev.stardust.vm.host.VmView;
+import dev.stardust.vm.state.ResolvedSpec;
 import java.time.Duration;
 import java.util.Objects;
 import java.util.Optional;

@@ -1,8 +1,8 @@
 package dev.stardust.scheduler.deploy;
 
-import dev.stardust.vm.catalog.VmEntry;
-import dev.stardust.vm.network.PublishedPort;
 import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.spec.network.PublishedPort;
+import dev.stardust.vm.state.VmEntry;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;

@@ -2,18 +2,18 @@ package dev.stardust.scheduler.deploy;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.scheduler.placement.Demand;
-import dev.stardust.vm.catalog.DiskReplicas;
-import dev.stardust.vm.catalog.MountableVolumes;
-import dev.stardust.vm.catalog.MoveEntry;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.ReadOnlyCopy;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.VmEntry;
-import dev.stardust.vm.catalog.VolumeEntry;
-import dev.stardust.vm.catalog.VolumeOwner;
+import dev.stardust.scheduler.placement.PlacementRequest;
 import dev.stardust.vm.spec.Startup;
 import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.DiskReplicas;
+import dev.stardust.vm.state.MountableVolumes;
+import dev.stardust.vm.state.MoveEntry;
+import dev.stardust.vm.state.ReadOnlyCopy;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.VmEntry;
+import dev.stardust.vm.state.VolumeEntry;
+import dev.stardust.vm.state.VolumeOwner;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -31,7 +31,7 @@ import java.util.stream.Stream;
  * side effects.
  */
 public final class VolumePlan {
-    private final Picture picture;
+    private final ClusterState clusterState;
     private final Map<String, VolumeEntry> there;
     private final Map<String, Integer> sizesMib = new TreeMap<>();
     private final List<VmEntry> vms = new ArrayList<>();
@@ -54,9 +54,9 @@ public final class VolumePlan {
      *     also restored get their earlier size.
      * @throws ClusterException CONFLICT if a VM specifies a different size than its volume has
      */
-    public VolumePlan(Picture picture, List<VmEntry> wanted, boolean back) {
-        this.picture = picture;
-        there = picture.volumes();
+    public VolumePlan(ClusterState clusterState, List<VmEntry> wanted, boolean back) {
+        this.clusterState = clusterState;
+        there = clusterState.volumes();
         wanted.stream()
                 .flatMap(vm -> vm.spec().extras().volumes().stream())
                 .map(VolumeMount::name)
@@ -77,7 +77,7 @@ public final class VolumePlan {
                 .distinct()
                 .sorted(Comparator.comparingInt(group -> -group.volumes.size()))
                 .toList();
-        String pinned = picture.vms().containsKey(vm.spec().name()) ? "" : vm.host();
+        String pinned = clusterState.vms().containsKey(vm.spec().name()) ? "" : vm.host();
         for (Group other : connected) {
             Group largest = connected.get(0);
             largest.host = Stream.of(largest.host, other.host, pinned)
@@ -97,7 +97,7 @@ public final class VolumePlan {
     }
 
     /** Ties a new VM to the host of all volumes that are connected to its own, such as through a job that prepares two of them. */
-    public Demand bound(VmEntry vm, Demand demand) {
+    public PlacementRequest bound(VmEntry vm, PlacementRequest demand) {
         Group group = namesOf(vm).stream().findAny().map(groups::get).orElseGet(Group::new);
         return demand.bound(vm.host().isEmpty() ? group.host : vm.host(), group.volumes);
     }
@@ -139,8 +139,8 @@ public final class VolumePlan {
     }
 
     private void requireFilled(String volume) {
-        picture.usersOf(volume).stream()
-                .filter(vm -> picture.goingTo(vm).isPresent())
+        clusterState.usersOf(volume).stream()
+                .filter(vm -> clusterState.goingTo(vm).isPresent())
                 .findFirst()
                 .ifPresent(vm -> {
                     throw new ClusterException(
@@ -148,8 +148,8 @@ public final class VolumePlan {
                             "volume " + volume + " is being migrated with VM " + vm
                                     + ": wait for the migration to finish");
                 });
-        ReadOnlyCopy.requireNone(picture, volume);
-        if (picture.goingTo(MoveEntry.nameOfVolume(volume)).isPresent()) {
+        ReadOnlyCopy.requireNone(clusterState, volume);
+        if (clusterState.goingTo(MoveEntry.nameOfVolume(volume)).isPresent()) {
             throw new ClusterException(
                     ErrorCode.CONFLICT, "volume " + volume + " is moving to another host: wait for the move to finish");
         }
@@ -163,7 +163,7 @@ public final class VolumePlan {
     }
 
     private void requireAlone(String vm, VolumeMount volume) {
-        picture.usersOf(volume.name()).stream()
+        clusterState.usersOf(volume.name()).stream()
                 .filter(other -> !other.equals(vm))
                 .findFirst()
                 .ifPresent(other -> {
@@ -188,7 +188,7 @@ public final class VolumePlan {
         VolumeEntry volume = there.get(mount.name());
         return volume == null
                         || mount.readOnly()
-                        || (volume.replicated() == null && !DiskReplicas.exists(picture, mount.name()))
+                        || (volume.replicated() == null && !DiskReplicas.exists(clusterState, mount.name()))
                 ? mount
                 : mount.withReplicas();
     }
@@ -219,7 +219,7 @@ public final class VolumePlan {
                 used.compute(
                         volume.name(),
                         (name, entry) -> VolumeOwner.usedBy(
-                                picture, deployment, name, MountableVolumes.usedBy(user, volume, entry)));
+                                clusterState, deployment, name, MountableVolumes.usedBy(user, volume, entry)));
             }
         }
         return used;

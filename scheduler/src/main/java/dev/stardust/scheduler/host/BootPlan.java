@@ -2,18 +2,18 @@ package dev.stardust.scheduler.host;
 
 import dev.stardust.chunk.ring.AsyncPermits;
 import dev.stardust.cluster.event.EventLog;
-import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.kv.Change;
 import dev.stardust.scheduler.placement.Overcommit;
-import dev.stardust.vm.actor.VmRecord;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.DefaultReplication;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.MountableVolumes;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.SecretReferences;
-import dev.stardust.vm.catalog.SpecChange;
-import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.host.VmRecord;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.DefaultReplication;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.MountableVolumes;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.SecretReferences;
+import dev.stardust.vm.state.SpecChange;
+import dev.stardust.vm.state.StateCache;
+import dev.stardust.vm.state.VmEntry;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -34,19 +34,19 @@ final class BootPlan {
      * whether to ask the leader. Without a leader the VM boots unchanged.
      */
     static CompletionStage<Optional<ResolvedSpec>> newerSpec(
-            Catalog catalog, EventLog events, String host, VmRecord vm) {
-        return CompletableFuture.completedStage(catalog.now())
+            StateCache stateCache, EventLog events, String host, VmRecord vm) {
+        return CompletableFuture.completedStage(stateCache.now())
                 .thenCompose(seen -> of(seen, host, vm).isEmpty()
                         ? CompletableFuture.completedStage(seen)
-                        : inTime(catalog.current()))
-                .thenCompose(picture -> {
-                    VmEntry next = of(picture, host, vm).orElse(null);
+                        : inTime(stateCache.current()))
+                .thenCompose(state -> {
+                    VmEntry next = of(state, host, vm).orElse(null);
                     if (next == null) {
                         return CompletableFuture.completedStage(Optional.<ResolvedSpec>empty());
                     }
                     events.addForVm(vm.name(), vm.spec().id(), describe(next, vm));
                     // If the write fails, the VM still boots, and shows as out of date until the next deploy.
-                    return inTime(catalog.change("updating VM " + vm.name(), now -> record(now, host, vm, next)))
+                    return inTime(stateCache.change("updating VM " + vm.name(), now -> record(now, host, vm, next)))
                             .handle((done, failure) -> Optional.of(next.spec().booting()));
                 })
                 .exceptionally(failure -> Optional.empty());
@@ -67,39 +67,39 @@ final class BootPlan {
     }
 
     /** Gives the entry of a VM that is about to boot its {@link DefaultReplication}. Completes once this node sees that. Never fails: the VM then boots without it. */
-    static CompletionStage<?> replicateDisks(Catalog catalog, String host, VmRecord vm) {
-        return replicating(catalog.now(), host, vm).then().isEmpty()
+    static CompletionStage<?> replicateDisks(StateCache stateCache, String host, VmRecord vm) {
+        return replicating(stateCache.now(), host, vm).then().isEmpty()
                 ? CompletableFuture.completedStage(null)
                 : inTime(REPLICATING
-                                .run(() -> catalog.change(
+                                .run(() -> stateCache.change(
                                         "replicating the disks of VM " + vm.name(), now -> replicating(now, host, vm)))
-                                .thenCompose(done -> catalog.current()))
+                                .thenCompose(done -> stateCache.current()))
                         .exceptionally(failure -> null);
     }
 
     /** The VM then needs a worker of its own, for which its host must have the memory. */
-    static Change<Void> replicating(Picture picture, String host, VmRecord vm) {
-        VmEntry entry = picture.vms().get(vm.name());
-        if (!isSettledBoot(picture, host, vm) || entry.awaitsHost() || !DefaultReplication.isDue(picture, entry)) {
+    static Change<Void> replicating(ClusterState state, String host, VmRecord vm) {
+        VmEntry entry = state.vms().get(vm.name());
+        if (!isSettledBoot(state, host, vm) || entry.awaitsHost() || !DefaultReplication.isDue(state, entry)) {
             return new Change<>(List.of(), List.of(), null);
         }
-        VmEntry next = DefaultReplication.atStart(picture, entry);
-        int moreMib = picture.costMib(next, host) - picture.costMib(entry, host);
+        VmEntry next = DefaultReplication.atStart(state, entry);
+        int moreMib = state.costMib(next, host) - state.costMib(entry, host);
         boolean fits = moreMib <= 0
-                || Overcommit.usedMib(picture, host) + moreMib
-                        <= picture.hosts().get(host).memoryMib();
+                || Overcommit.usedMib(state, host) + moreMib
+                        <= state.hosts().get(host).memoryMib();
         return new Change<>(
-                List.of(picture.unchanged(Kind.VMS, vm.name())),
+                List.of(state.unchanged(Kind.VMS, vm.name())),
                 fits ? List.of(Kind.VMS.put(vm.name(), next)) : List.of(),
                 null);
     }
 
     /** Whether the VM boots, belongs on this host, and is not being resized. */
-    private static boolean isSettledBoot(Picture picture, String host, VmRecord vm) {
+    private static boolean isSettledBoot(ClusterState state, String host, VmRecord vm) {
         return vm.spec().base() == null
-                && picture.find(Kind.RESIZES, vm.name()).isEmpty()
-                && picture.isAt(vm.name(), host, vm.epoch())
-                && picture.find(Kind.VMS, vm.name())
+                && state.find(Kind.RESIZES, vm.name()).isEmpty()
+                && state.isAt(vm.name(), host, vm.epoch())
+                && state.find(Kind.VMS, vm.name())
                         .filter(entry -> entry.spec().isSameVm(vm.spec()))
                         .isPresent();
     }
@@ -109,9 +109,9 @@ final class BootPlan {
     }
 
     /** Returns the entry to boot in place of {@code vm}'s own spec; empty if that spec is current or only a deploy may change it. */
-    static Optional<VmEntry> of(Picture picture, String host, VmRecord vm) {
-        VmEntry entry = picture.vms().get(vm.name());
-        if (!isSettledBoot(picture, host, vm)
+    static Optional<VmEntry> of(ClusterState state, String host, VmRecord vm) {
+        VmEntry entry = state.vms().get(vm.name());
+        if (!isSettledBoot(state, host, vm)
                 || (entry.deployment().isEmpty()
                         && !gainsReplication(entry, vm)
                         && SecretReferences.usesOf(entry.spec()).equals(SecretReferences.usesOf(vm.spec())))) {
@@ -125,7 +125,7 @@ final class BootPlan {
         boolean resets = entry.revision() != null && entry.revision().resetsDisks() != null;
         boolean safe = !SpecChange.hasOtherImages(vm.spec(), next.spec())
                 && (!resets || SpecChange.isMade(vm.spec(), entry.spec()))
-                && next.spec().extras().volumes().stream().allMatch(mount -> picture.find(Kind.VOLUMES, mount.name())
+                && next.spec().extras().volumes().stream().allMatch(mount -> state.find(Kind.VOLUMES, mount.name())
                         .filter(volume -> volume.host().equals(host))
                         .filter(volume -> volume.equals(MountableVolumes.usedBy(next.spec(), mount, volume)))
                         .isPresent());
@@ -133,10 +133,10 @@ final class BootPlan {
     }
 
     /** Records that the VM boots {@code booted}, unless a deploy has changed its entry again. */
-    static Change<Void> record(Picture picture, String host, VmRecord vm, VmEntry booted) {
+    static Change<Void> record(ClusterState state, String host, VmRecord vm, VmEntry booted) {
         return new Change<>(
-                List.of(picture.unchanged(Kind.VMS, vm.name())),
-                of(picture, host, vm)
+                List.of(state.unchanged(Kind.VMS, vm.name())),
+                of(state, host, vm)
                         .filter(next -> next.spec().equals(booted.spec()))
                         .map(next -> List.of(Kind.VMS.put(vm.name(), next)))
                         .orElse(List.of()),

@@ -5,9 +5,9 @@ import dev.stardust.cluster.background.Lane;
 import dev.stardust.hypervisor.libc.DeadManTimer;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.scheduler.placement.FenceCore;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.ClusterSetting;
-import dev.stardust.vm.worker.Workers;
+import dev.stardust.vm.state.ClusterSetting;
+import dev.stardust.vm.state.StateCache;
+import dev.stardust.vm.worker.client.Workers;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
@@ -35,7 +35,7 @@ public final class Fence implements AutoCloseable {
     public static final int LEAST_VOTERS = 3;
 
     private final String host;
-    private final Catalog catalog;
+    private final StateCache stateCache;
     private final Workers workers;
     private final FenceCore core = new FenceCore();
     private final Lane lane = Background.dedicatedLane("fence");
@@ -46,9 +46,9 @@ public final class Fence implements AutoCloseable {
      * Creates a disarmed fence. Workers learn this with the first lease, by which time the cluster state records it
      * too.
      */
-    public Fence(String host, Catalog catalog, Workers workers) {
+    public Fence(String host, StateCache stateCache, Workers workers) {
         this.host = host;
-        this.catalog = catalog;
+        this.stateCache = stateCache;
         this.workers = workers;
     }
 
@@ -64,9 +64,9 @@ public final class Fence implements AutoCloseable {
                 "updating the failover fence",
                 () -> update(nowNs() > disarmedUntilNs
                         && voters.getAsInt() >= LEAST_VOTERS
-                        && catalog.now().vms().values().stream()
+                        && stateCache.now().vms().values().stream()
                                 .anyMatch(vm ->
-                                        vm.rules() != null && catalog.now().failsOver(vm))));
+                                        vm.rules() != null && stateCache.now().failsOver(vm))));
     }
 
     /** Records that the host's lease is valid until at least {@code untilNs}. */
@@ -94,7 +94,7 @@ public final class Fence implements AutoCloseable {
     }
 
     private synchronized Optional<Boolean> next(boolean wanted) {
-        core.leaseLasts(ClusterSetting.LEASE.ms(catalog.now()));
+        core.leaseLasts(ClusterSetting.LEASE.ms(stateCache.now()));
         return core.next(wanted && !closing, nowNs());
     }
 
@@ -104,9 +104,9 @@ public final class Fence implements AutoCloseable {
 
     private CompletionStage<Void> write(boolean fenced) {
         return (fenced ? sendDeadline() : CompletableFuture.<Void>completedStage(null))
-                .thenCompose(armed -> catalog.change(
+                .thenCompose(armed -> stateCache.change(
                         "recording the state of the failover fence",
-                        picture -> FenceCore.change(picture, host, fenced && !closing)))
+                        state -> FenceCore.change(state, host, fenced && !closing)))
                 .thenCompose(this::written);
     }
 

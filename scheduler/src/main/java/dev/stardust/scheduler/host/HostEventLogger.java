@@ -1,8 +1,8 @@
 package dev.stardust.scheduler.host;
 
 import dev.stardust.cluster.event.EventLog;
-import dev.stardust.vm.catalog.HostState;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.HostState;
 import java.util.HashMap;
 import java.util.Map;
 
@@ -16,15 +16,15 @@ public final class HostEventLogger {
         this.events = events;
     }
 
-    public void tick(Picture picture, boolean leads) {
+    public void tick(ClusterState clusterState, boolean leads) {
         Map<String, HostState> now = new HashMap<>();
-        picture.hosts().keySet().forEach(host -> now.put(host, picture.stateOf(host)));
+        clusterState.hosts().keySet().forEach(host -> now.put(host, clusterState.stateOf(host)));
         if (leads && !led) {
             events.add("cluster", "", "this node became the leader");
         }
         now.forEach((host, state) -> {
             if (leads && before != null && state != before.get(host)) {
-                events.add("host", picture.hostName(host), state.words());
+                events.add("host", clusterState.hostName(host), state.words());
             }
         });
         before = now;

@@ -1,9 +1,9 @@
 package dev.stardust.scheduler.host;
 
 import dev.stardust.cluster.background.Background;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.StateCache;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
@@ -24,12 +24,12 @@ public final class HostWatch {
 
     /** Watches a request that was sent when the cluster state was {@code asked}. */
     public static <R> CompletionStage<R> watching(
-            Catalog catalog, Picture asked, String host, CompletionStage<R> request) {
+            StateCache stateCache, ClusterState asked, String host, CompletionStage<R> request) {
         CompletableFuture<R> reply = request.toCompletableFuture();
-        if (!catalog.now().find(Kind.ALIVE, host).equals(asked.find(Kind.ALIVE, host))) {
+        if (!stateCache.now().find(Kind.ALIVE, host).equals(asked.find(Kind.ALIVE, host))) {
             reply.completeExceptionally(new HostGone(asked.hostName(host)));
         } else if (!reply.isDone()) {
-            Background.shared().after("host-watch", INTERVAL_MS, () -> watching(catalog, asked, host, reply));
+            Background.shared().after("host-watch", INTERVAL_MS, () -> watching(stateCache, asked, host, reply));
         }
         return reply;
     }

@@ -1,13 +1,13 @@
 package dev.stardust.scheduler.host;
 
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.cluster.registry.Compare;
-import dev.stardust.cluster.registry.LeaseKeeper;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.HostEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.cluster.kv.Change;
+import dev.stardust.cluster.kv.Compare;
+import dev.stardust.cluster.kv.LeaseKeeper;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.HostEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.StateCache;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -23,7 +23,7 @@ public final class SilentHosts {
     static final Duration REPORT_WAIT = Duration.ofSeconds(5);
     private static final int MAX_OPS = 500;
 
-    private final Catalog catalog;
+    private final StateCache stateCache;
     private long term = -1;
     private long electedNs;
     private CompletableFuture<?> writing = CompletableFuture.completedFuture(null);
@@ -31,19 +31,19 @@ public final class SilentHosts {
     /** The last term in which all living hosts have reported, after which there is nothing to check. */
     private long completeTerm = -1;
 
-    public SilentHosts(Catalog catalog) {
-        this.catalog = catalog;
+    public SilentHosts(StateCache stateCache) {
+        this.stateCache = stateCache;
     }
 
     /** Whether this node is the leader, and the cluster state does not yet show which hosts are silent. */
     public boolean arePending() {
-        OptionalLong leads = catalog.leaderTerm();
+        OptionalLong leads = stateCache.leaderTerm();
         if (leads.isEmpty() || leads.getAsLong() == completeTerm) {
             return false;
         }
-        Picture picture = catalog.now();
-        boolean pending = !corrections(picture, leads.getAsLong()).isEmpty();
-        if (!pending && picture.all(Kind.SILENT).isEmpty()) {
+        ClusterState state = stateCache.now();
+        boolean pending = !corrections(state, leads.getAsLong()).isEmpty();
+        if (!pending && state.all(Kind.SILENT).isEmpty()) {
             completeTerm = leads.getAsLong();
         }
         return pending;
@@ -51,16 +51,17 @@ public final class SilentHosts {
 
     /** Call a few times a second. A failed write needs no handling, because the next tick repeats it. */
     public void tick(long nowNs) {
-        long leads = catalog.leaderTerm().orElse(term);
+        long leads = stateCache.leaderTerm().orElse(term);
         if (leads != term) {
             term = leads;
             electedNs = nowNs;
         }
         if (writing.isDone() && nowNs - electedNs >= REPORT_WAIT.toNanos() && arePending()) {
-            writing = catalog.change("listing the silent hosts", picture -> {
-                        boolean current = catalog.leaderTerm().equals(OptionalLong.of(leads));
+            writing = stateCache
+                    .change("listing the silent hosts", state -> {
+                        boolean current = stateCache.leaderTerm().equals(OptionalLong.of(leads));
                         return current
-                                ? new Change<>(List.of(new Compare.InTerm(leads)), corrections(picture, leads), null)
+                                ? new Change<>(List.of(new Compare.InTerm(leads)), corrections(state, leads), null)
                                 : new Change<>(List.of(), List.of(), null);
                     })
                     .toCompletableFuture();
@@ -68,12 +69,12 @@ public final class SilentHosts {
     }
 
     /** A node of 0.4 neither reports promptly nor knows the entries. */
-    private List<Op> corrections(Picture picture, long leads) {
-        boolean enabled = picture.allHaveLevel(HostEntry.SAFE_DEFAULTS_LEVEL);
+    private List<Op> corrections(ClusterState state, long leads) {
+        boolean enabled = state.allHaveLevel(HostEntry.SAFE_DEFAULTS_LEVEL);
         List<Op> ops = new ArrayList<>();
-        for (String host : picture.living()) {
-            boolean silent = enabled && catalog.hasNotReported(host, leads);
-            if (silent != picture.all(Kind.SILENT).containsKey(host) && ops.size() < MAX_OPS) {
+        for (String host : state.living()) {
+            boolean silent = enabled && stateCache.hasNotReported(host, leads);
+            if (silent != state.all(Kind.SILENT).containsKey(host) && ops.size() < MAX_OPS) {
                 ops.add(
                         silent
                                 ? new Op.Put(Kind.SILENT.key(host), "true", LeaseKeeper.leaseOf(host))

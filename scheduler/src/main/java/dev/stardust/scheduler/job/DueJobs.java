@@ -1,12 +1,12 @@
 package dev.stardust.scheduler.job;
 
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Revision;
-import dev.stardust.vm.catalog.RolloutEntry;
-import dev.stardust.vm.catalog.ScheduleEntry;
+import dev.stardust.cluster.kv.Change;
 import dev.stardust.vm.spec.JobSchedule;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.Revision;
+import dev.stardust.vm.state.RolloutEntry;
+import dev.stardust.vm.state.ScheduleEntry;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -26,24 +26,24 @@ final class DueJobs {
     private DueJobs() {}
 
     /** Returns the transaction that claims the due runs, and their VMs. A new job is first due at its next scheduled time. */
-    static Change<List<String>> claim(Picture picture, String deployment, Instant now) {
-        ScheduleEntry before = picture.find(Kind.SCHEDULES, deployment).orElse(new ScheduleEntry(false, Map.of()));
+    static Change<List<String>> claim(ClusterState state, String deployment, Instant now) {
+        ScheduleEntry before = state.find(Kind.SCHEDULES, deployment).orElse(new ScheduleEntry(false, Map.of()));
         if (before.suspended()
-                || picture.find(Kind.ROLLOUTS, deployment)
+                || state.find(Kind.ROLLOUTS, deployment)
                         .filter(RolloutEntry::active)
                         .isPresent()) {
             return new Change<>(List.of(), List.of(), List.of());
         }
         Map<String, Long> checked = new TreeMap<>();
         List<String> due = new ArrayList<>();
-        for (String vm : picture.index().vmsOf(deployment)) {
-            JobSchedule schedule = picture.vms().get(vm).ruled().schedule();
+        for (String vm : state.index().vmsOf(deployment)) {
+            JobSchedule schedule = state.vms().get(vm).ruled().schedule();
             if (schedule != null) {
                 long lastS = before.checkedS().getOrDefault(vm, now.getEpochSecond());
                 Instant from = Instant.ofEpochSecond(
                         Math.max(lastS, now.minus(CATCH_UP).getEpochSecond()));
-                boolean runs = picture.goingTo(vm).isEmpty()
-                        && canStart(picture, vm)
+                boolean runs = state.goingTo(vm).isEmpty()
+                        && canStart(state, vm)
                         && schedule.nextAfter(from)
                                 .filter(next -> !next.isAfter(now))
                                 .isPresent();
@@ -56,17 +56,17 @@ final class DueJobs {
         if (checked.equals(before.checkedS())) {
             return new Change<>(List.of(), List.of(), List.of());
         }
-        Optional.ofNullable(Revision.all(picture, deployment).lastEntry())
+        Optional.ofNullable(Revision.all(state, deployment).lastEntry())
                 .ifPresent(last -> due.removeIf(last.getValue().vmNames().negate()));
         return new Change<>(
-                List.of(picture.unchanged(Kind.SCHEDULES, deployment), picture.unchanged(Kind.DEPLOYMENTS, deployment)),
+                List.of(state.unchanged(Kind.SCHEDULES, deployment), state.unchanged(Kind.DEPLOYMENTS, deployment)),
                 List.of(Kind.SCHEDULES.put(deployment, new ScheduleEntry(false, checked))),
                 due);
     }
 
-    private static boolean canStart(Picture picture, String vm) {
-        return picture.find(Kind.PLACEMENTS, vm)
-                .filter(place -> picture.living().contains(place.host()) || picture.hasKilled(place.host(), vm))
+    private static boolean canStart(ClusterState state, String vm) {
+        return state.find(Kind.PLACEMENTS, vm)
+                .filter(place -> state.living().contains(place.host()) || state.hasKilled(place.host(), vm))
                 .isPresent();
     }
 }

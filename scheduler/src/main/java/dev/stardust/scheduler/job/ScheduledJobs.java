@@ -1,21 +1,21 @@
 package dev.stardust.scheduler.job;
 
 import dev.stardust.cluster.event.EventLog;
+import dev.stardust.cluster.kv.Change;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.registry.Change;
 import dev.stardust.scheduler.deploy.StartGate;
 import dev.stardust.scheduler.snapshot.ReplacedDisks;
-import dev.stardust.vm.actor.HostActor;
-import dev.stardust.vm.actor.HostDesk;
-import dev.stardust.vm.actor.VmReply;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.CloneEntry;
-import dev.stardust.vm.catalog.GuardEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
-import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.host.HostActor;
+import dev.stardust.vm.host.HostClient;
+import dev.stardust.vm.host.VmReply;
+import dev.stardust.vm.state.CloneEntry;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.GuardEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.Placement;
+import dev.stardust.vm.state.StateCache;
+import dev.stardust.vm.state.VmEntry;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -32,14 +32,14 @@ public final class ScheduledJobs {
     private static final Logger LOG = LoggerFactory.getLogger(ScheduledJobs.class);
     private static final Duration START_TIMEOUT = Duration.ofMinutes(5);
 
-    private final Catalog catalog;
-    private final HostDesk hosts;
+    private final StateCache stateCache;
+    private final HostClient hosts;
     private final EventLog events;
     private final Supplier<Instant> clock;
     private final Set<String> claiming = ConcurrentHashMap.newKeySet();
 
-    public ScheduledJobs(Catalog catalog, HostDesk hosts, EventLog events, Supplier<Instant> clock) {
-        this.catalog = catalog;
+    public ScheduledJobs(StateCache stateCache, HostClient hosts, EventLog events, Supplier<Instant> clock) {
+        this.stateCache = stateCache;
         this.hosts = hosts;
         this.events = events;
         this.clock = clock;
@@ -47,7 +47,7 @@ public final class ScheduledJobs {
 
     public void tick() {
         try {
-            Picture now = catalog.now();
+            ClusterState now = stateCache.now();
             now.vms().values().stream()
                     .filter(vm ->
                             vm.ruled().schedule() != null && !vm.deployment().isEmpty())
@@ -65,9 +65,10 @@ public final class ScheduledJobs {
     }
 
     private void claim(String deployment) {
-        catalog.change(
+        stateCache
+                .change(
                         "claiming the scheduled jobs of " + deployment,
-                        picture -> DueJobs.claim(picture, deployment, clock.get()))
+                        state -> DueJobs.claim(state, deployment, clock.get()))
                 .whenComplete((due, failure) -> {
                     claiming.remove(deployment);
                     if (failure == null) {
@@ -77,18 +78,19 @@ public final class ScheduledJobs {
     }
 
     private void run(String vm) {
-        catalog.current()
-                .thenCompose(picture -> start(picture, vm))
+        stateCache
+                .current()
+                .thenCompose(state -> start(state, vm))
                 .exceptionally(failure -> "scheduled run failed: " + Causes.text(failure))
-                .thenAccept(text -> events.addForVm(vm, catalog.now().idOf(vm), text));
+                .thenAccept(text -> events.addForVm(vm, stateCache.now().idOf(vm), text));
     }
 
     /** Returns the text of the event. */
-    private CompletionStage<String> start(Picture picture, String vm) {
-        Placement place = picture.placed(vm);
-        if (picture.hasKilled(place.host(), vm)) {
+    private CompletionStage<String> start(ClusterState state, String vm) {
+        Placement place = state.placed(vm);
+        if (state.hasKilled(place.host(), vm)) {
             // A guard makes the failover start the job on another host.
-            return catalog.change(
+            return stateCache.change(
                     "moving the job " + vm,
                     now -> new Change<>(
                             List.of(now.unchanged(Kind.PLACEMENTS, vm)),
@@ -97,15 +99,15 @@ public final class ScheduledJobs {
                                     : List.of(),
                             "scheduled run is due: it needs another host, because its own is dead"));
         }
-        VmEntry entry = picture.vms().get(vm);
+        VmEntry entry = state.vms().get(vm);
         return hosts.look(place.host(), vm).thenCompose(view -> {
             if (view.isEmpty() || !StartGate.isDown(view.get()) || view.get().toRun()) {
                 return CompletableFuture.completedStage("scheduled run skipped: "
                         + (view.isEmpty() ? "its host does not report it" : "the previous run has not finished"));
             }
             boolean fresh = entry.awaitsDiskReset();
-            return new ReplacedDisks(catalog, hosts)
-                    .save(picture, vm)
+            return new ReplacedDisks(stateCache, hosts)
+                    .save(state, vm)
                     .thenCompose(saved -> saved.ok()
                             ? hosts.tell(
                                     place.host(),
@@ -124,7 +126,7 @@ public final class ScheduledJobs {
         String vm = sent.spec().name();
         return !sent.awaitsHost() || !(reply.ok() || reply.startWasTried())
                 ? CompletableFuture.completedStage(reply)
-                : catalog.change(
+                : stateCache.change(
                         "confirming a change",
                         now -> new Change<>(
                                 List.of(now.unchanged(Kind.VMS, vm)),

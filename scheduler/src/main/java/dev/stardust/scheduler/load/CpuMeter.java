@@ -2,10 +2,10 @@ package dev.stardust.scheduler.load;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.scheduler.placement.HostCpus;
-import dev.stardust.vm.catalog.CpuUseEntry;
-import dev.stardust.vm.export.SleepOps;
-import dev.stardust.vm.worker.RemoteMachine;
-import dev.stardust.vm.worker.Workers;
+import dev.stardust.vm.state.CpuUseEntry;
+import dev.stardust.vm.worker.client.RemoteMachine;
+import dev.stardust.vm.worker.client.Workers;
+import dev.stardust.vm.worker.protocol.SleepOps;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.HashMap;

@@ -2,12 +2,12 @@ package dev.stardust.scheduler.load;
 
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.CpuUseEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.driver.Capability;
-import dev.stardust.vm.worker.Workers;
+import dev.stardust.vm.spec.driver.Capability;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.CpuUseEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.StateCache;
+import dev.stardust.vm.worker.client.Workers;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 
@@ -20,31 +20,31 @@ public final class CpuPublisher implements AutoCloseable {
     private static final int SAMPLES = 20;
 
     private final String host;
-    private final Catalog catalog;
+    private final StateCache stateCache;
     private final CpuMeter meter;
     private final CpuReport report;
     private final HostReports<CpuUseEntry> reports;
     private final Lane lane = Background.shared().lane("cpu-use");
 
-    public CpuPublisher(String host, Catalog catalog, Workers workers) {
+    public CpuPublisher(String host, StateCache stateCache, Workers workers) {
         this.host = host;
-        this.catalog = catalog;
+        this.stateCache = stateCache;
         meter = new CpuMeter(workers);
         report = new CpuReport(host);
-        reports = new HostReports<>(catalog, Kind.CPU_USE, host);
+        reports = new HostReports<>(stateCache, Kind.CPU_USE, host);
         lane.every(POLL_MS, "reporting CPU use", this::poll);
     }
 
     private void poll() {
-        Picture picture = catalog.now();
-        if (meter.sinceLastMs() < Math.min(MAX_INTERVAL_MS, CpuReport.smoothingMs(picture) / SAMPLES)
-                || !picture.living().contains(host)) {
+        ClusterState state = stateCache.now();
+        if (meter.sinceLastMs() < Math.min(MAX_INTERVAL_MS, CpuReport.smoothingMs(state) / SAMPLES)
+                || !state.living().contains(host)) {
             return;
         }
 
         try {
-            meter.measure(vm -> picture.isOn(vm, host) && canMigrate(picture, vm))
-                    .flatMap(sample -> report.add(picture, sample))
+            meter.measure(vm -> state.isOn(vm, host) && canMigrate(state, vm))
+                    .flatMap(sample -> report.add(state, sample))
                     .ifPresent(reports::put);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
@@ -52,8 +52,8 @@ public final class CpuPublisher implements AutoCloseable {
     }
 
     /** The load of other machines counts as that of other programs. */
-    private static boolean canMigrate(Picture picture, String vm) {
-        return picture.find(Kind.VMS, vm)
+    private static boolean canMigrate(ClusterState state, String vm) {
+        return state.find(Kind.VMS, vm)
                 .filter(entry -> entry.spec().hypervisor().driver().has(Capability.SAVE_MEMORY))
                 .isPresent();
     }

@@ -1,11 +1,11 @@
 package dev.stardust.scheduler.load;
 
 import dev.stardust.scheduler.placement.HostCpus;
-import dev.stardust.vm.catalog.ClusterSetting;
-import dev.stardust.vm.catalog.CpuUseEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.state.ClusterSetting;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.CpuUseEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.VmEntry;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -66,21 +66,20 @@ public final class CpuReport {
         this.host = host;
     }
 
-    static long smoothingMs(Picture picture) {
-        return SMOOTHING_FACTOR * ClusterSetting.REBALANCE_AFTER.ms(picture);
+    static long smoothingMs(ClusterState state) {
+        return SMOOTHING_FACTOR * ClusterSetting.REBALANCE_AFTER.ms(state);
     }
 
     /** Adds a sample. Returns the host's entry if it differs enough from the stored one. */
-    public Optional<CpuUseEntry> add(Picture picture, Sample sample) {
-        int capacity = picture.hosts().get(host).cpus() * HostCpus.MILLICORES;
-        double weight = -Math.expm1(-(double) sample.elapsedMs() / smoothingMs(picture));
+    public Optional<CpuUseEntry> add(ClusterState state, Sample sample) {
+        int capacity = state.hosts().get(host).cpus() * HostCpus.MILLICORES;
+        double weight = -Math.expm1(-(double) sample.elapsedMs() / smoothingMs(state));
         long rest = (long) capacity - sample.idle() - NODE_ALLOWANCE;
         for (Map.Entry<String, CpuUseEntry.Use> vm : sample.vms().entrySet()) {
             // Emulation and waiting can add up to more than a guest would use on an idle host.
-            int most =
-                    picture.find(Kind.VMS, vm.getKey()).map(VmEntry::mostCpus).orElse(0) * HostCpus.MILLICORES;
+            int most = state.find(Kind.VMS, vm.getKey()).map(VmEntry::mostCpus).orElse(0) * HostCpus.MILLICORES;
             int used = Math.min(most, vm.getValue().used());
-            Average average = vms.computeIfAbsent(vm.getKey(), name -> new Average(CpuUseEntry.ofVm(picture, name)));
+            Average average = vms.computeIfAbsent(vm.getKey(), name -> new Average(CpuUseEntry.ofVm(state, name)));
             average.used += weight * (used - average.used);
             average.waiting += weight * (Math.min(most - used, vm.getValue().waiting()) - average.waiting);
             average.samplesAway = 0;
@@ -89,13 +88,13 @@ public final class CpuReport {
         other += weight * (Math.max(0, rest) - other);
         vms.entrySet()
                 .removeIf(vm -> !sample.vms().containsKey(vm.getKey())
-                        && (!hasLeft(picture, vm.getKey()) || ++vm.getValue().samplesAway > DEPARTED_SAMPLES));
+                        && (!hasLeft(state, vm.getKey()) || ++vm.getValue().samplesAway > DEPARTED_SAMPLES));
         int step = capacity / CHANGE_DIVISOR;
-        return Optional.of(entry(step)).filter(now -> differs(CpuUseEntry.of(picture, host), now, step));
+        return Optional.of(entry(step)).filter(now -> differs(CpuUseEntry.of(state, host), now, step));
     }
 
-    private boolean hasLeft(Picture picture, String vm) {
-        return picture.placements().containsKey(vm) && !picture.isOn(vm, host);
+    private boolean hasLeft(ClusterState state, String vm) {
+        return state.placements().containsKey(vm) && !state.isOn(vm, host);
     }
 
     private CpuUseEntry entry(int step) {

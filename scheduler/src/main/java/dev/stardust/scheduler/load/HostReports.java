@@ -1,28 +1,29 @@
 package dev.stardust.scheduler.load;
 
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.cluster.registry.Compare;
-import dev.stardust.cluster.registry.LeaseKeeper;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.Kind;
+import dev.stardust.cluster.kv.Change;
+import dev.stardust.cluster.kv.Compare;
+import dev.stardust.cluster.kv.LeaseKeeper;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.StateCache;
 import java.util.List;
 
 /** Writes a host's measurements to the cluster state, where they expire with its lease. Calls block. */
-public record HostReports<T>(Catalog catalog, Kind<T> kind, String host) {
+public record HostReports<T>(StateCache stateCache, Kind<T> kind, String host) {
     public void put(T report) {
         write(new Op.Put(kind.key(host), kind.write(report), LeaseKeeper.leaseOf(host)));
     }
 
     /** Deletes the report, if there is one. */
     public void withdraw() {
-        catalog.now().find(kind, host).ifPresent(stale -> write(kind.delete(host)));
+        stateCache.now().find(kind, host).ifPresent(stale -> write(kind.delete(host)));
     }
 
     private void write(Op op) {
-        catalog.change(
+        stateCache
+                .change(
                         "reporting the load of this host",
-                        picture -> new Change<>(
+                        state -> new Change<>(
                                 List.of(new Compare.LeaseAlive(LeaseKeeper.leaseOf(host))), List.of(op), null))
                 .toCompletableFuture()
                 .join();

@@ -2,10 +2,10 @@ package dev.stardust.scheduler.move;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.migration.core.Terms;
+import dev.stardust.migration.core.MigrationOptions;
 import dev.stardust.scheduler.placement.MovePlan;
 import dev.stardust.scheduler.placement.RebalancePlan;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.state.ClusterState;
 import java.util.List;
 
 /**
@@ -14,7 +14,8 @@ import java.util.List;
  * @param vms the chosen VM, followed by the others
  * @param why a phrase such as "to rebalance the cluster"; null if a user chose the VM
  */
-public record ChosenMove(List<String> vms, String source, String target, Mode mode, String why, Terms terms) {
+public record ChosenMove(
+        List<String> vms, String source, String target, Mode mode, String why, MigrationOptions terms) {
     /** The origin of a move, which decides what it may do to its VMs. The names are stored in the cluster state. */
     public enum Mode {
         /** Each VM moves in the way that its state allows. */
@@ -36,22 +37,22 @@ public record ChosenMove(List<String> vms, String source, String target, Mode mo
     }
 
     /** Returns the move that a rebalance has proposed for this cluster state. */
-    public static ChosenMove toRebalance(Picture picture, RebalancePlan.Step step, boolean automatic) {
+    public static ChosenMove toRebalance(ClusterState state, RebalancePlan.Step step, boolean automatic) {
         return new ChosenMove(
-                MovePlan.sharingVolumes(picture, step.vm()),
+                MovePlan.sharingVolumes(state, step.vm()),
                 step.from(),
                 step.to(),
                 automatic ? Mode.AUTO_REBALANCE : Mode.REBALANCE,
                 (automatic ? "to rebalance the cluster: " : "for balance: ") + step.why(),
-                Terms.USUAL);
+                MigrationOptions.USUAL);
     }
 
     String vm() {
         return vms.get(0);
     }
 
-    List<String> vmsOn(Picture picture, String host) {
-        return vms.stream().filter(vm -> picture.isOn(vm, host)).toList();
+    List<String> vmsOn(ClusterState state, String host) {
+        return vms.stream().filter(vm -> state.isOn(vm, host)).toList();
     }
 
     /** Returns the error for a move whose VM has left the source in another way. */

@@ -1,24 +1,24 @@
 package dev.stardust.scheduler.move;
 
+import dev.stardust.cluster.kv.Change;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.registry.Change;
 import dev.stardust.cluster.retry.RetryPolicy;
-import dev.stardust.migration.core.Terms;
+import dev.stardust.migration.core.MigrationOptions;
 import dev.stardust.scheduler.placement.Disruptions;
 import dev.stardust.scheduler.placement.DrainPlan;
-import dev.stardust.scheduler.placement.DrainPlan.Fate;
+import dev.stardust.scheduler.placement.DrainPlan.DrainStatus;
 import dev.stardust.scheduler.placement.DrainPlan.Step;
 import dev.stardust.scheduler.placement.MovePlan;
-import dev.stardust.vm.actor.HostDesk;
-import dev.stardust.vm.actor.StopCause;
-import dev.stardust.vm.actor.VmView;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.DrainEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.OfflineMove;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.host.HostClient;
+import dev.stardust.vm.host.StopCause;
+import dev.stardust.vm.host.VmView;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.DrainEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.OfflineMove;
+import dev.stardust.vm.state.Placement;
+import dev.stardust.vm.state.StateCache;
 import java.util.Comparator;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -43,8 +43,8 @@ public final class DrainController {
     /** After this many failed migrations, the VM is reported as stuck. */
     private static final int MAX_FAILURES = 2;
 
-    private final Catalog catalog;
-    private final HostDesk hosts;
+    private final StateCache stateCache;
+    private final HostClient hosts;
     private final MoveExecutor executor;
 
     /** The time of the last attempt to move each VM or volume. One whose move failed waits behind the others. */
@@ -61,18 +61,18 @@ public final class DrainController {
 
     /** A VM at one placement, or a volume on one host. */
     private record Item(String name, boolean isVolume, Placement place) {
-        static Item vm(Picture picture, String vm) {
-            return new Item(vm, false, picture.placed(vm));
+        static Item vm(ClusterState state, String vm) {
+            return new Item(vm, false, state.placed(vm));
         }
 
         static Item volume(String volume, String host) {
             return new Item(volume, true, new Placement(host, 1));
         }
 
-        boolean isThere(Picture picture) {
+        boolean isThere(ClusterState state) {
             return isVolume
-                    ? OfflineMove.isOn(picture, name, place.host())
-                    : picture.isAt(name, place.host(), place.epoch());
+                    ? OfflineMove.isOn(state, name, place.host())
+                    : state.isAt(name, place.host(), place.epoch());
         }
     }
 
@@ -81,21 +81,21 @@ public final class DrainController {
         static final Tries NONE = new Tries(0, "");
     }
 
-    public DrainController(Catalog catalog, HostDesk hosts, MoveExecutor executor) {
-        this.catalog = catalog;
+    public DrainController(StateCache stateCache, HostClient hosts, MoveExecutor executor) {
+        this.stateCache = stateCache;
         this.hosts = hosts;
         this.executor = executor;
     }
 
     /** Starts the next moves without blocking. A host that does not respond is queried again on the next call. */
     public void tick() {
-        Picture picture = catalog.now();
+        ClusterState state = stateCache.now();
         migrations
                 .keySet()
-                .removeIf(item -> !item.isThere(picture)
-                        || picture.find(Kind.DRAINS, item.place().host()).isEmpty());
-        for (String host : picture.all(Kind.DRAINS).keySet()) {
-            if (picture.living().contains(host)) {
+                .removeIf(item -> !item.isThere(state)
+                        || state.find(Kind.DRAINS, item.place().host()).isEmpty());
+        for (String host : state.all(Kind.DRAINS).keySet()) {
+            if (state.living().contains(host)) {
                 survey(host);
             }
         }
@@ -105,10 +105,10 @@ public final class DrainController {
         long seen = restartsSeen();
         long surveyNs = System.nanoTime();
         CompletionStage<Map<String, VmView>> status = hosts.look(host);
-        status.thenCompose(views -> catalog.current()).thenAccept(picture -> {
-            if (picture.find(Kind.DRAINS, host).isPresent()) {
-                DrainPlanner.current(picture, hosts, host, status)
-                        .thenAccept(plan -> choose(picture, host, plan, seen, surveyNs));
+        status.thenCompose(views -> stateCache.current()).thenAccept(state -> {
+            if (state.find(Kind.DRAINS, host).isPresent()) {
+                DrainPlanner.current(state, hosts, host, status)
+                        .thenAccept(plan -> choose(state, host, plan, seen, surveyNs));
             }
         });
     }
@@ -119,21 +119,22 @@ public final class DrainController {
     }
 
     /** @param seen the result of {@link #restartsSeen} before the hosts were asked */
-    private synchronized void choose(Picture picture, String host, DrainPlan plan, long seen, long surveyNs) {
+    private synchronized void choose(ClusterState state, String host, DrainPlan plan, long seen, long surveyNs) {
         long nowMs = System.currentTimeMillis();
-        triedMs.keySet().removeIf(item -> !item.isThere(picture));
+        triedMs.keySet().removeIf(item -> !item.isThere(state));
         answeredNs.keySet().retainAll(triedMs.keySet());
-        boolean limited = !Disruptions.hostsToAsk(picture, host).isEmpty();
-        StopCause cause = StopCause.drainOf(picture.hostName(host));
+        boolean limited = !Disruptions.hostsToAsk(state, host).isEmpty();
+        StopCause cause = StopCause.drainOf(state.hostName(host));
         plan.vms().stream()
-                .filter(step -> step.fate() == Fate.STOPS)
+                .filter(step -> step.status() == DrainStatus.STOPS)
                 .forEach(step -> executor.shutDown(host, step.vm(), cause));
         Map<Item, Step> steps = new LinkedHashMap<>();
-        plan.vms().forEach(step -> steps.put(Item.vm(picture, step.vm()), step));
+        plan.vms().forEach(step -> steps.put(Item.vm(state, step.vm()), step));
         plan.volumes().forEach(step -> steps.put(Item.volume(step.vm(), host), step));
         long free = MAX_CONCURRENT_MOVES
                 - steps.keySet().stream()
-                        .filter(item -> steps.get(item).fate() == Fate.MOVING || mayHaveStartedSince(item, surveyNs))
+                        .filter(item ->
+                                steps.get(item).status() == DrainStatus.MOVING || mayHaveStartedSince(item, surveyNs))
                         .count();
         Predicate<Item> restarts = item -> !item.isVolume()
                 && plan.moveOf(item.name())
@@ -141,21 +142,21 @@ public final class DrainController {
                                 move.live().isEmpty() && !move.restarts().isEmpty())
                         .isPresent();
         List<Item> waiting = steps.keySet().stream()
-                .filter(item ->
-                        steps.get(item).fate() == Fate.QUEUED || steps.get(item).fate() == Fate.STUCK)
+                .filter(item -> steps.get(item).status() == DrainStatus.QUEUED
+                        || steps.get(item).status() == DrainStatus.STUCK)
                 .filter(item -> item.isVolume()
                         || plan.moveOf(item.name()).orElseThrow().next().equals(item.name()))
                 .sorted(Comparator.<Item, Long>comparing(item -> triedMs.getOrDefault(item, 0L))
                         .thenComparing(restarts::test))
                 .toList();
         for (Item item : waiting) {
-            RetryPolicy retry = steps.get(item).fate() == Fate.STUCK && restarts.test(item) ? RESTARTS : MOVES;
+            RetryPolicy retry = steps.get(item).status() == DrainStatus.STUCK && restarts.test(item) ? RESTARTS : MOVES;
             // The survey must show every earlier restart, also that of another drain.
             boolean outdated = restarts.test(item) && limited && seen != restartsBegun;
             if (free > 0
                     && !outdated
                     && isDue(item, retry, nowMs)
-                    && begin(picture, plan, item, steps.get(item).to(), nowMs)) {
+                    && begin(state, plan, item, steps.get(item).to(), nowMs)) {
                 free--;
             }
         }
@@ -167,39 +168,42 @@ public final class DrainController {
     }
 
     /** Returns false if the item must still wait. */
-    private boolean begin(Picture picture, DrainPlan drain, Item item, String target, long nowMs) {
+    private boolean begin(ClusterState state, DrainPlan drain, Item item, String target, long nowMs) {
         String host = item.place().host();
-        String why = "because " + picture.hostName(host) + " is drained";
+        String why = "because " + state.hostName(host) + " is drained";
         if (item.isVolume()) {
             // Only the target knows whether the volume fits on its disk, so each attempt goes to the next host.
             List<String> targets = drain.targetsOf(item.name());
             String next = targets.get(migrations.getOrDefault(item, Tries.NONE).count() % targets.size());
             return attempt(
-                    picture, item, MoveStep.Offline.ofVolume(picture, item.name(), next, why, Terms.USUAL), nowMs);
+                    state,
+                    item,
+                    MoveStep.Offline.ofVolume(state, item.name(), next, why, MigrationOptions.USUAL),
+                    nowMs);
         }
         MovePlan plan = drain.moveOf(item.name()).orElseThrow();
         if (plan.method() == MovePlan.Method.LIVE && keepsFailing(item) && drain.mayRestart(item.name())) {
             giveUpLiveMigration(item); // Only an attempt shows that the target's CPU cannot run the guest.
             return true;
         }
-        MoveStep step = MoveStep.next(picture, plan, target, why);
+        MoveStep step = MoveStep.next(state, plan, target, why);
         if (step instanceof MoveStep.Live) {
             plan.volumes().forEach(volume -> migrations.remove(Item.volume(volume, host)));
         }
         // A copy does not count as an attempt to move the VM, which can therefore follow at once.
         boolean copies =
                 step instanceof MoveStep.Offline offline && offline.move().copies();
-        return attempt(picture, copies ? Item.volume(step.name(), host) : item, step, nowMs);
+        return attempt(state, copies ? Item.volume(step.name(), host) : item, step, nowMs);
     }
 
     /** Starts a step and counts it for the item. Returns false if the item's last attempt is too recent. */
-    private boolean attempt(Picture picture, Item item, MoveStep step, long nowMs) {
+    private boolean attempt(ClusterState state, Item item, MoveStep step, long nowMs) {
         if (!isDue(item, MOVES, nowMs)) {
             return false;
         }
         triedMs.put(item, nowMs);
         Tries earlier = migrations.getOrDefault(item, Tries.NONE);
-        List<String> unexplained = unexplained(picture, step);
+        List<String> unexplained = unexplained(state, step);
         if (keepsFailing(item) && !unexplained.isEmpty()) {
             String cause =
                     earlier.refusal().isEmpty() ? "see 'stardust events " + item.name() + "'" : earlier.refusal();
@@ -224,10 +228,10 @@ public final class DrainController {
      * Returns the reservations whose repeated failures this class must record. A move of stopped VMs or volumes records its
      * own failure, unless that is a conflict with another request.
      */
-    private static List<String> unexplained(Picture picture, MoveStep step) {
+    private static List<String> unexplained(ClusterState state, MoveStep step) {
         if (step instanceof MoveStep.Offline offline) {
             List<String> names = offline.move().names();
-            DrainEntry drain = picture.all(Kind.DRAINS).get(offline.source());
+            DrainEntry drain = state.all(Kind.DRAINS).get(offline.source());
             return drain.failureOf(names.get(0)).isPresent() ? List.of() : names;
         }
         return List.of(step.name());
@@ -244,7 +248,8 @@ public final class DrainController {
 
     private void giveUpLiveMigration(Item vm) {
         String host = vm.place().host();
-        catalog.change(
+        stateCache
+                .change(
                         "planning the restart of VM " + vm.name(),
                         now -> new Change<>(
                                 List.of(now.unchanged(Kind.DRAINS, host)),
@@ -256,7 +261,7 @@ public final class DrainController {
     }
 
     private void recordFailure(String host, List<String> names, String cause) {
-        catalog.change(
+        stateCache.change(
                 "recording the failed move of " + names.get(0),
                 now -> new Change<>(
                         List.of(now.unchanged(Kind.DRAINS, host)),

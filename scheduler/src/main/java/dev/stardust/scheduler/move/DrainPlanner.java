@@ -2,12 +2,12 @@ package dev.stardust.scheduler.move;
 
 import dev.stardust.scheduler.placement.Disruptions;
 import dev.stardust.scheduler.placement.DrainPlan;
-import dev.stardust.scheduler.placement.DrainPlan.Fate;
-import dev.stardust.vm.actor.HostDesk;
-import dev.stardust.vm.actor.VmView;
-import dev.stardust.vm.catalog.DrainEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.scheduler.placement.DrainPlan.DrainStatus;
+import dev.stardust.vm.host.HostClient;
+import dev.stardust.vm.host.VmView;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.DrainEntry;
+import dev.stardust.vm.state.Kind;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -24,47 +24,46 @@ public final class DrainPlanner {
      * @param views the status of the VMs as the host reports it
      */
     public static CompletionStage<DrainPlan> current(
-            Picture picture, HostDesk hosts, String host, CompletionStage<Map<String, VmView>> views) {
-        DrainEntry drain = picture.find(Kind.DRAINS, host).orElseThrow();
-        return views.thenCombine(
-                disruptions(picture, hosts, host),
-                (status, limits) -> plan(picture, host, drain, status).within(limits));
+            ClusterState state, HostClient hosts, String host, CompletionStage<Map<String, VmView>> views) {
+        DrainEntry drain = state.find(Kind.DRAINS, host).orElseThrow();
+        return views.thenCombine(disruptions(state, hosts, host), (status, limits) -> plan(state, host, drain, status)
+                .within(limits));
     }
 
     /** Returns all moves that a drain without a deadline would make. The host need not be drained. */
     public static CompletionStage<DrainPlan> preview(
-            Picture picture, HostDesk hosts, String host, boolean allowRestart) {
+            ClusterState state, HostClient hosts, String host, boolean allowRestart) {
         boolean allowed = allowRestart
-                || picture.find(Kind.DRAINS, host).map(DrainEntry::allowRestart).isPresent();
+                || state.find(Kind.DRAINS, host).map(DrainEntry::allowRestart).isPresent();
         DrainEntry drain = allowed ? new DrainEntry(null).allowingRestart() : new DrainEntry(null);
-        return hosts.look(host).thenApply(views -> plan(picture, host, drain, views));
+        return hosts.look(host).thenApply(views -> plan(state, host, drain, views));
     }
 
     /** Whether the drain of a host is moving a VM, or is about to. */
-    public static boolean hasMovesLeft(Picture picture, String host, Map<String, VmView> views) {
-        return picture.find(Kind.DRAINS, host).stream()
-                .flatMap(drain -> plan(picture, host, drain, views).vms().stream())
-                .map(DrainPlan.Step::fate)
-                .anyMatch(Set.of(Fate.MOVING, Fate.QUEUED, Fate.BUSY)::contains);
+    public static boolean hasMovesLeft(ClusterState state, String host, Map<String, VmView> views) {
+        return state.find(Kind.DRAINS, host).stream()
+                .flatMap(drain -> plan(state, host, drain, views).vms().stream())
+                .map(DrainPlan.Step::status)
+                .anyMatch(Set.of(DrainStatus.MOVING, DrainStatus.QUEUED, DrainStatus.BUSY)::contains);
     }
 
-    private static DrainPlan plan(Picture picture, String host, DrainEntry drain, Map<String, VmView> views) {
-        return new DrainPlan(picture, host, drain, views, System.currentTimeMillis());
+    private static DrainPlan plan(ClusterState state, String host, DrainEntry drain, Map<String, VmView> views) {
+        return new DrainPlan(state, host, drain, views, System.currentTimeMillis());
     }
 
     /** Returns the availability of the deployments that have VMs on a drained host. A host that does not respond is left out. */
-    private static CompletionStage<Disruptions> disruptions(Picture picture, HostDesk hosts, String drained) {
+    private static CompletionStage<Disruptions> disruptions(ClusterState state, HostClient hosts, String drained) {
         Map<String, VmView> views = new ConcurrentHashMap<>();
-        return CompletableFuture.allOf(Disruptions.hostsToAsk(picture, drained).stream()
+        return CompletableFuture.allOf(Disruptions.hostsToAsk(state, drained).stream()
                         .map(host -> hosts.look(host)
                                 .exceptionally(silent -> Map.of())
                                 .thenAccept(found -> found.forEach((vm, view) -> {
-                                    if (picture.isOn(vm, host)) {
+                                    if (state.isOn(vm, host)) {
                                         views.put(vm, view);
                                     }
                                 }))
                                 .toCompletableFuture())
                         .toArray(CompletableFuture[]::new))
-                .thenApply(done -> new Disruptions(picture, views));
+                .thenApply(done -> new Disruptions(state, views));
     }
 }

@@ -7,9 +7,9 @@ import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.migration.actor.MigrationProgress;
 import dev.stardust.migration.actor.Migrations;
 import dev.stardust.migration.offline.OfflineMoves;
-import dev.stardust.vm.actor.VmState;
-import dev.stardust.vm.actor.VmView;
-import dev.stardust.vm.catalog.MoveEntry;
+import dev.stardust.vm.host.VmState;
+import dev.stardust.vm.host.VmView;
+import dev.stardust.vm.state.MoveEntry;
 import java.time.Duration;
 import java.util.concurrent.CompletionStage;
 
@@ -32,8 +32,8 @@ public final class MigrationClient {
                 replyTo -> new Migrations.GetProgress(attempt, replyTo));
     }
 
-    public static CompletionStage<Migrations.Answer> requestCancel(Hosts hosts, String host, String vm) {
-        return hosts.<Migrations.Command, Migrations.Answer>ask(
+    public static CompletionStage<Migrations.Response> requestCancel(Hosts hosts, String host, String vm) {
+        return hosts.<Migrations.Command, Migrations.Response>ask(
                 host,
                 Migrations.NAME,
                 TIMEOUT,

@@ -8,8 +8,8 @@ import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.migration.actor.MigrationProgress;
 import dev.stardust.migration.core.Effect;
 import dev.stardust.migration.offline.OfflineMoves;
-import dev.stardust.vm.actor.HostDesk;
-import dev.stardust.vm.catalog.Catalog;
+import dev.stardust.vm.host.HostClient;
+import dev.stardust.vm.state.StateCache;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -18,8 +18,8 @@ import java.util.function.Consumer;
 
 /** Polls the progress of one migration or offline move until it finishes. */
 record MigrationPoller(
-        Catalog catalog,
-        HostDesk hosts,
+        StateCache stateCache,
+        HostClient hosts,
         MoveStep step,
         String fromName,
         String toName,
@@ -48,7 +48,7 @@ record MigrationPoller(
                         return onProgress(progress);
                     }
 
-                    return failure == null ? outcomeFromRegistry(unanswered) : pollAgain(unanswered);
+                    return failure == null ? outcomeFromState(unanswered) : pollAgain(unanswered);
                 })
                 .thenCompose(stage -> stage);
     }
@@ -84,9 +84,9 @@ record MigrationPoller(
     }
 
     /** Reads the outcome from the cluster state, because the source node restarted and lost its progress. */
-    private CompletionStage<MigrationProgress> outcomeFromRegistry(Retry unanswered) {
-        return catalog.current().thenCompose(picture -> {
-            if (step.hasArrived(picture)) {
+    private CompletionStage<MigrationProgress> outcomeFromState(Retry unanswered) {
+        return stateCache.current().thenCompose(state -> {
+            if (step.hasArrived(state)) {
                 return CompletableFuture.completedFuture(
                         new MigrationProgress(true, "DONE", "", "MOVED", List.of(), false, 0, 0));
             }

@@ -1,21 +1,21 @@
 package dev.stardust.scheduler.move;
 
 import dev.stardust.cluster.event.EventLog;
+import dev.stardust.cluster.kv.Change;
+import dev.stardust.cluster.kv.Op;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.migration.actor.MigrationProgress;
 import dev.stardust.scheduler.host.HostWatch;
 import dev.stardust.scheduler.placement.MovePlan;
-import dev.stardust.vm.actor.HostActor;
-import dev.stardust.vm.actor.HostDesk;
-import dev.stardust.vm.actor.StopCause;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.host.HostActor;
+import dev.stardust.vm.host.HostClient;
+import dev.stardust.vm.host.StopCause;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.StateCache;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -58,8 +58,8 @@ public final class MoveExecutor {
         default void finished(MoveStep step, MigrationProgress result) {}
     }
 
-    private final Catalog catalog;
-    private final HostDesk hosts;
+    private final StateCache stateCache;
+    private final HostClient hosts;
     private final EventLog events;
     private final Function<MoveStep, CompletionStage<?>> scheduler;
 
@@ -73,12 +73,12 @@ public final class MoveExecutor {
 
     private MoveExecutor(
             String host,
-            Catalog catalog,
-            HostDesk hosts,
+            StateCache stateCache,
+            HostClient hosts,
             EventLog events,
             Function<MoveStep, CompletionStage<?>> scheduler) {
         this.host = host;
-        this.catalog = catalog;
+        this.stateCache = stateCache;
         this.hosts = hosts;
         this.events = events;
         this.scheduler = scheduler;
@@ -91,17 +91,20 @@ public final class MoveExecutor {
      */
     public static MoveExecutor onNode(
             String host,
-            Catalog catalog,
-            HostDesk hosts,
+            StateCache stateCache,
+            HostClient hosts,
             EventLog events,
             Function<MoveStep, CompletionStage<?>> scheduler) {
-        return new MoveExecutor(host, catalog, hosts, events, scheduler);
+        return new MoveExecutor(host, stateCache, hosts, events, scheduler);
     }
 
     /** Like {@link #onNode}, for a scheduler's own moves. They pass to the next leader after an election. */
     public static MoveExecutor onLeader(
-            Catalog catalog, HostDesk hosts, EventLog events, Function<MoveStep, CompletionStage<?>> scheduler) {
-        return new MoveExecutor(null, catalog, hosts, events, scheduler);
+            StateCache stateCache,
+            HostClient hosts,
+            EventLog events,
+            Function<MoveStep, CompletionStage<?>> scheduler) {
+        return new MoveExecutor(null, stateCache, hosts, events, scheduler);
     }
 
     /** Starts one step, for a caller that chooses again after each. Completes when the step has started. */
@@ -111,14 +114,17 @@ public final class MoveExecutor {
             CompletionStage<Void> failed = CompletableFuture.failedStage(failure);
             boolean leaderWentDown = Causes.of(failure).getCause() instanceof HostWatch.HostGone;
             return leaderWentDown
-                    ? InterruptedStart.release(catalog, hosts, step).thenCompose(released -> failed)
+                    ? InterruptedStart.release(stateCache, hosts, step).thenCompose(released -> failed)
                     : failed;
         });
     }
 
     CompletionStage<?> shutDown(String source, String vm, StopCause cause) {
         return hosts.tell(
-                source, vm, STOP_TIMEOUT, told -> new HostActor.Act(vm, HostActor.Verb.END, null, cause, told));
+                source,
+                vm,
+                STOP_TIMEOUT,
+                told -> new HostActor.LifecycleRequest(vm, HostActor.Verb.END, null, cause, told));
     }
 
     /** Runs one step, and returns its last progress. */
@@ -127,8 +133,8 @@ public final class MoveExecutor {
     }
 
     /** Runs a move, starting with the plan that the caller has checked. */
-    public CompletionStage<Void> run(Picture picture, ChosenMove move, MovePlan plan, Listener listener) {
-        return asJob(picture, List.of(move), listener, runs -> runs.get(0).startWith(picture, plan));
+    public CompletionStage<Void> run(ClusterState state, ChosenMove move, MovePlan plan, Listener listener) {
+        return asJob(state, List.of(move), listener, runs -> runs.get(0).startWith(state, plan));
     }
 
     /**
@@ -137,24 +143,24 @@ public final class MoveExecutor {
      * @param outcomes receives each move with its failure, or with null
      */
     public CompletionStage<Void> runAll(
-            Picture picture, List<ChosenMove> moves, BiConsumer<ChosenMove, Throwable> outcomes) {
-        return asJob(picture, moves, Listener.NONE, runs -> inOrder(runs, MoveRun::start, outcomes));
+            ClusterState state, List<ChosenMove> moves, BiConsumer<ChosenMove, Throwable> outcomes) {
+        return asJob(state, moves, Listener.NONE, runs -> inOrder(runs, MoveRun::start, outcomes));
     }
 
     private CompletionStage<Void> asJob(
-            Picture picture,
+            ClusterState state,
             List<ChosenMove> moves,
             Listener listener,
             Function<List<MoveRun>, CompletionStage<Void>> work) {
         String job = UUID.randomUUID().toString();
-        PendingMove.Owner owner = ownerIn(picture);
-        boolean stores = moves.size() > 1 || moves.stream().anyMatch(move -> MovePlan.takesSteps(picture, move.vm()));
+        PendingMove.Owner owner = ownerIn(state);
+        boolean stores = moves.size() > 1 || moves.stream().anyMatch(move -> MovePlan.takesSteps(state, move.vm()));
         List<MoveRun> runs = new ArrayList<>();
         Map<String, Op> entries = new TreeMap<>();
         for (ChosenMove move : moves) {
             String name = stores ? PendingMove.nameOf(job, runs.size()) : null;
-            PendingMove entry = PendingMove.of(picture, move, owner);
-            runs.add(new MoveRun(this, catalog, hosts, name, entry, listener));
+            PendingMove entry = PendingMove.of(state, move, owner);
+            runs.add(new MoveRun(this, stateCache, hosts, name, entry, listener));
             if (stores) {
                 entries.put(name, entry.put(name));
             }
@@ -165,9 +171,9 @@ public final class MoveExecutor {
                 .whenComplete((done, failure) -> jobs.remove(job));
     }
 
-    private PendingMove.Owner ownerIn(Picture picture) {
+    private PendingMove.Owner ownerIn(ClusterState state) {
         return new PendingMove.Owner(
-                host, host == null ? id : picture.find(Kind.ALIVE, host).orElse(id));
+                host, host == null ? id : state.find(Kind.ALIVE, host).orElse(id));
     }
 
     private CompletionStage<Void> store(Map<String, Op> entries, PendingMove.Owner owner) {
@@ -175,7 +181,7 @@ public final class MoveExecutor {
             return CompletableFuture.completedStage(null);
         }
         Change<Void> change = new Change<>(List.of(), List.copyOf(entries.values()), null);
-        return catalog.change("storing a move", now -> change).whenComplete((stored, failure) -> {
+        return stateCache.change("storing a move", now -> change).whenComplete((stored, failure) -> {
             if (failure != null) { // The transaction may have been applied.
                 entries.keySet().forEach(name -> delete(name, owner));
             }
@@ -198,13 +204,11 @@ public final class MoveExecutor {
 
     /** Continues the stored moves whose owner is gone, and completes when they have ended. The leader calls it periodically. */
     public CompletionStage<Void> resumeAbandoned() {
-        Picture picture = catalog.now();
+        ClusterState state = stateCache.now();
         List<CompletableFuture<Void>> resumed = new ArrayList<>();
-        PendingMove.all(picture).forEach((name, entry) -> {
+        PendingMove.all(state).forEach((name, entry) -> {
             String job = PendingMove.jobOf(name);
-            if (!picture.isGathering()
-                    && !entry.owner().isLiveNode(picture)
-                    && jobs.putIfAbsent(job, List.of()) == null) {
+            if (!state.isGathering() && !entry.owner().isLiveNode(state) && jobs.putIfAbsent(job, List.of()) == null) {
                 resumed.add(resume(job)
                         .whenComplete((done, failure) -> jobs.remove(job))
                         .toCompletableFuture());
@@ -214,14 +218,15 @@ public final class MoveExecutor {
     }
 
     private CompletionStage<Void> resume(String job) {
-        return catalog.change(
+        return stateCache
+                .change(
                         "resuming a move",
                         now -> PendingMove.takeOver(
-                                now, job, ownerIn(now), catalog.leaderTerm().orElseThrow()))
+                                now, job, ownerIn(now), stateCache.leaderTerm().orElseThrow()))
                 .thenCompose(taken -> {
                     List<MoveRun> runs = new ArrayList<>();
-                    taken.forEach(
-                            (name, entry) -> runs.add(new MoveRun(this, catalog, hosts, name, entry, Listener.NONE)));
+                    taken.forEach((name, entry) ->
+                            runs.add(new MoveRun(this, stateCache, hosts, name, entry, Listener.NONE)));
                     return inOrder(runs, MoveRun::resume, this::reportResumed);
                 });
     }
@@ -230,16 +235,16 @@ public final class MoveExecutor {
         if (!isDeposed()) {
             addEvent(
                     move.vm(),
-                    "the leader resumed its move to " + catalog.now().hostName(move.target())
+                    "the leader resumed its move to " + stateCache.now().hostName(move.target())
                             + (failure == null ? ", which has finished" : ", which failed: " + Causes.text(failure)));
         }
     }
 
     /** Returns the sources and targets of the moves that run here or are stored. */
-    public Set<String> busyHosts(Picture picture) {
+    public Set<String> busyHosts(ClusterState state) {
         return Stream.concat(
                         jobs.values().stream().flatMap(List::stream),
-                        PendingMove.all(picture).values().stream().map(PendingMove::move))
+                        PendingMove.all(state).values().stream().map(PendingMove::move))
                 .flatMap(move -> Stream.of(move.source(), move.target()))
                 .collect(Collectors.toSet());
     }
@@ -251,8 +256,8 @@ public final class MoveExecutor {
      * @param cancelStep cancels the running step, and returns false if none runs
      */
     public static CompletionStage<Boolean> cancel(
-            Catalog catalog, String vm, Supplier<CompletionStage<Boolean>> cancelStep) {
-        return cancelStep.get().thenCompose(cancelled -> cancelPending(catalog, vm)
+            StateCache stateCache, String vm, Supplier<CompletionStage<Boolean>> cancelStep) {
+        return cancelStep.get().thenCompose(cancelled -> cancelPending(stateCache, vm)
                 .thenCompose(deleted -> {
                     if (!deleted) {
                         return CompletableFuture.completedStage(cancelled);
@@ -268,26 +273,26 @@ public final class MoveExecutor {
     }
 
     /** Deletes the stored moves of a VM, and returns whether there were any. A running step continues. */
-    public static CompletionStage<Boolean> cancelPending(Catalog catalog, String vm) {
-        List<Op> deletions = PendingMove.all(catalog.now()).entrySet().stream()
+    public static CompletionStage<Boolean> cancelPending(StateCache stateCache, String vm) {
+        List<Op> deletions = PendingMove.all(stateCache.now()).entrySet().stream()
                 .filter(entry -> entry.getValue().move().vms().contains(vm))
                 .map(entry -> Kind.PENDING_MOVES.delete(entry.getKey()))
                 .toList();
         return deletions.isEmpty()
                 ? CompletableFuture.completedStage(false)
-                : catalog.change("cancelling the move of VM " + vm, now -> new Change<>(List.of(), deletions, true));
+                : stateCache.change("cancelling the move of VM " + vm, now -> new Change<>(List.of(), deletions, true));
     }
 
     /** Whether this executor's moves now belong to another leader. */
     boolean isDeposed() {
-        return host == null && catalog.leaderTerm().isEmpty();
+        return host == null && stateCache.leaderTerm().isEmpty();
     }
 
     /** Deletes a stored move. Completes after the first attempt, and repeats a failed one in the background. */
     CompletionStage<Void> delete(String name, PendingMove.Owner owner) {
-        Supplier<CompletionStage<Boolean>> attempt =
-                () -> catalog.change("ending a move", now -> PendingMove.delete(now, name, owner))
-                        .handle((done, failure) -> failure == null);
+        Supplier<CompletionStage<Boolean>> attempt = () -> stateCache
+                .change("ending a move", now -> PendingMove.delete(now, name, owner))
+                .handle((done, failure) -> failure == null);
         return attempt.get().thenAccept(deleted -> {
             if (!deleted) {
                 LOG.warn("cannot delete the ended move {} from the cluster state yet", name);
@@ -298,9 +303,9 @@ public final class MoveExecutor {
 
     /** Follows a step that has started. Fails with the reason if the step does not arrive. */
     CompletionStage<MigrationProgress> follow(MoveStep step, Consumer<MigrationProgress> progress) {
-        String from = catalog.now().hostName(step.source());
-        String to = catalog.now().hostName(step.target());
-        return new MigrationPoller(catalog, hosts, step, from, to, progress)
+        String from = stateCache.now().hostName(step.source());
+        String to = stateCache.now().hostName(step.target());
+        return new MigrationPoller(stateCache, hosts, step, from, to, progress)
                 .await()
                 .thenApply(done -> {
                     if (step instanceof MoveStep.Live live && !live.automatic()) {
@@ -313,6 +318,6 @@ public final class MoveExecutor {
     }
 
     private void addEvent(String vm, String text) {
-        events.addForVm(vm, catalog.now().idOf(vm), text);
+        events.addForVm(vm, stateCache.now().idOf(vm), text);
     }
 }

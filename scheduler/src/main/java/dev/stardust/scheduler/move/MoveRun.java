@@ -1,16 +1,16 @@
 package dev.stardust.scheduler.move;
 
+import dev.stardust.cluster.kv.KvException;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.registry.RegistryException;
 import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.scheduler.placement.MovePlan;
-import dev.stardust.vm.actor.HostDesk;
-import dev.stardust.vm.actor.VmView;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.host.HostClient;
+import dev.stardust.vm.host.VmView;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.StateCache;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -24,8 +24,8 @@ final class MoveRun {
     private static final RetryPolicy SAME_STEP = RetryPolicy.STEADY.attempts(3);
 
     private final MoveExecutor executor;
-    private final Catalog catalog;
-    private final HostDesk hosts;
+    private final StateCache stateCache;
+    private final HostClient hosts;
     private final ChosenMove move;
     private final PendingMove entry;
     private final MoveExecutor.Listener listener;
@@ -42,13 +42,13 @@ final class MoveRun {
 
     MoveRun(
             MoveExecutor executor,
-            Catalog catalog,
-            HostDesk hosts,
+            StateCache stateCache,
+            HostClient hosts,
             String name,
             PendingMove entry,
             MoveExecutor.Listener listener) {
         this.executor = executor;
-        this.catalog = catalog;
+        this.stateCache = stateCache;
         this.hosts = hosts;
         this.name = name;
         this.move = entry.move();
@@ -60,8 +60,8 @@ final class MoveRun {
         return move;
     }
 
-    CompletionStage<Void> startWith(Picture picture, MovePlan plan) {
-        return run(() -> step(picture, plan));
+    CompletionStage<Void> startWith(ClusterState state, MovePlan plan) {
+        return run(() -> step(state, plan));
     }
 
     CompletionStage<Void> start() {
@@ -94,17 +94,17 @@ final class MoveRun {
     }
 
     private boolean mayRepeatAfter(Throwable failure) {
-        boolean leaderLost = failure instanceof RegistryException
+        boolean leaderLost = failure instanceof KvException
                 || (unconfirmed != null && failure instanceof ClusterException e && e.code() == ErrorCode.TIMEOUT);
         return (name != null && leaderLost)
-                || (unattended && obstacle(catalog.now()).isEmpty());
+                || (unattended && obstacle(stateCache.now()).isEmpty());
     }
 
     /** Returns why this executor must start no further step. */
-    private Optional<ClusterException> obstacle(Picture picture) {
+    private Optional<ClusterException> obstacle(ClusterState state) {
         PendingMove.Owner current = name == null
                 ? entry.owner()
-                : PendingMove.find(picture, name).map(PendingMove::owner).orElse(null);
+                : PendingMove.find(state, name).map(PendingMove::owner).orElse(null);
         if (current == null) {
             return Optional.of(
                     new ClusterException(ErrorCode.REFUSED, "the move of VM " + move.vm() + " was cancelled"));
@@ -119,12 +119,12 @@ final class MoveRun {
     }
 
     private CompletionStage<Void> nextStepWhenIdle() {
-        Predicate<Picture> idle = picture -> !picture.living().contains(move.source())
-                || obstacle(picture).isPresent()
-                || move.vmsOn(picture, move.source()).stream()
-                        .noneMatch(vm -> MovePlan.movingTo(picture, vm).isPresent());
-        return RetryPolicy.STEADY.repeatUntil(idle, catalog::current).thenCompose(picture -> {
-            if (unconfirmed != null && unconfirmed.hasArrived(picture)) {
+        Predicate<ClusterState> idle = state -> !state.living().contains(move.source())
+                || obstacle(state).isPresent()
+                || move.vmsOn(state, move.source()).stream()
+                        .noneMatch(vm -> MovePlan.movingTo(state, vm).isPresent());
+        return RetryPolicy.STEADY.repeatUntil(idle, stateCache::current).thenCompose(state -> {
+            if (unconfirmed != null && unconfirmed.hasArrived(state)) {
                 return follow(unconfirmed).thenCompose(done -> nextStep());
             }
             return nextStep();
@@ -136,38 +136,38 @@ final class MoveRun {
         CompletionStage<Map<String, VmView>> status = move.mode().isLiveOnly()
                 ? CompletableFuture.completedStage(Map.of())
                 : hosts.look(move.source()).exceptionally(silent -> Map.of());
-        return status.thenCompose(views -> catalog.current().thenCompose(picture -> planStep(picture, views)));
+        return status.thenCompose(views -> stateCache.current().thenCompose(state -> planStep(state, views)));
     }
 
-    private CompletionStage<Void> planStep(Picture picture, Map<String, VmView> views) {
-        List<String> left = move.vmsOn(picture, move.source());
-        if (left.isEmpty() && move.vmsOn(picture, move.target()).isEmpty()) {
+    private CompletionStage<Void> planStep(ClusterState state, Map<String, VmView> views) {
+        List<String> left = move.vmsOn(state, move.source());
+        if (left.isEmpty() && move.vmsOn(state, move.target()).isEmpty()) {
             unattended = false;
             throw move.superseded();
         }
         if (left.isEmpty()) {
             return CompletableFuture.completedStage(null);
         }
-        Optional<ClusterException> obstacle = obstacle(picture);
+        Optional<ClusterException> obstacle = obstacle(state);
         if (obstacle.isPresent()) {
             throw obstacle.get();
         }
-        Optional<String> changed = entry.changedVm(picture);
+        Optional<String> changed = entry.changedVm(state);
         if (changed.isPresent()) { // The whole move ends, because moving only the others would split the group.
             unattended = false;
             throw ChosenMove.superseded(changed.get());
         }
         String vm = left.get(0);
-        picture.requireAlive(vm);
+        state.requireAlive(vm);
         if (move.mode().isLiveOnly()) {
-            picture.requireMovable(vm);
+            state.requireMovable(vm);
         }
-        unattended |= move.mode() == ChosenMove.Mode.AUTO_REBALANCE && MovePlan.takesSteps(picture, vm);
-        return step(picture, MovePlan.of(picture, vm, views, move.mode().restart()));
+        unattended |= move.mode() == ChosenMove.Mode.AUTO_REBALANCE && MovePlan.takesSteps(state, vm);
+        return step(state, MovePlan.of(state, vm, views, move.mode().restart()));
     }
 
-    private CompletionStage<Void> step(Picture picture, MovePlan plan) {
-        MoveStep step = MoveStep.next(picture, plan, move);
+    private CompletionStage<Void> step(ClusterState state, MovePlan plan) {
+        MoveStep step = MoveStep.next(state, plan, move);
         unconfirmed = step;
         return executor.start(step)
                 .thenCompose(started -> follow(step))
@@ -189,11 +189,11 @@ final class MoveRun {
     }
 
     private CompletionStage<Void> explainRemainder(Throwable failure) {
-        Picture picture = catalog.now();
-        List<String> moved = move.vmsOn(picture, move.target());
-        Optional<String> next = move.vmsOn(picture, move.source()).stream().findFirst();
+        ClusterState state = stateCache.now();
+        List<String> moved = move.vmsOn(state, move.target());
+        Optional<String> next = move.vmsOn(state, move.source()).stream().findFirst();
         boolean takenOver = name != null
-                && PendingMove.find(picture, name)
+                && PendingMove.find(state, name)
                         .filter(stored -> !stored.owner().equals(entry.owner()))
                         .isPresent();
         if (moved.isEmpty() || next.isEmpty() || takenOver) {
@@ -201,7 +201,7 @@ final class MoveRun {
         }
         return CompletableFuture.failedStage(new ClusterException(
                 Causes.of(failure) instanceof ClusterException e ? e.code() : ErrorCode.INTERNAL,
-                Causes.text(failure) + ". Already on " + picture.hostName(move.target()) + ": "
+                Causes.text(failure) + ". Already on " + state.hostName(move.target()) + ": "
                         + String.join(", ", moved)
                         + ". Run 'stardust migrate " + next.get()
                         + "' to move the other VMs there, or 'stardust migrate "

@@ -1,11 +1,11 @@
 package dev.stardust.scheduler.move;
 
 import dev.stardust.migration.core.Attempt;
-import dev.stardust.migration.core.Terms;
+import dev.stardust.migration.core.MigrationOptions;
 import dev.stardust.scheduler.placement.MovePlan;
-import dev.stardust.vm.catalog.OfflineMove;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.OfflineMove;
+import dev.stardust.vm.state.Placement;
 import java.util.List;
 import java.util.Set;
 import java.util.UUID;
@@ -25,7 +25,7 @@ public sealed interface MoveStep {
     /** Returns the VMs that change their host; empty if only volumes are sent. */
     Set<String> vms();
 
-    boolean hasArrived(Picture picture);
+    boolean hasArrived(ClusterState state);
 
     /**
      * A live migration.
@@ -33,9 +33,9 @@ public sealed interface MoveStep {
      * @param why see {@link ChosenMove#why}
      * @param automatic whether automatic rebalancing chose it
      */
-    record Live(Attempt attempt, String why, Terms terms, boolean automatic) implements MoveStep {
-        public static Live of(Picture picture, String vm, String target, String why) {
-            return new Live(newAttempt(picture, vm, target), why, Terms.USUAL, false);
+    record Live(Attempt attempt, String why, MigrationOptions terms, boolean automatic) implements MoveStep {
+        public static Live of(ClusterState state, String vm, String target, String why) {
+            return new Live(newAttempt(state, vm, target), why, MigrationOptions.USUAL, false);
         }
 
         @Override
@@ -64,8 +64,8 @@ public sealed interface MoveStep {
         }
 
         @Override
-        public boolean hasArrived(Picture picture) {
-            return picture.isAt(name(), target(), attempt.epoch() + 1);
+        public boolean hasArrived(ClusterState state) {
+            return state.isAt(name(), target(), attempt.epoch() + 1);
         }
     }
 
@@ -74,10 +74,10 @@ public sealed interface MoveStep {
      *
      * @param restarts the VMs that may be shut down for it
      */
-    record Offline(OfflineMove move, String name, Set<String> restarts, Terms terms) implements MoveStep {
-        public static Offline ofVolume(Picture picture, String volume, String target, String why, Terms terms) {
-            return new Offline(
-                    OfflineMove.of(picture, List.of(), List.of(volume), target, why), volume, Set.of(), terms);
+    record Offline(OfflineMove move, String name, Set<String> restarts, MigrationOptions terms) implements MoveStep {
+        public static Offline ofVolume(
+                ClusterState state, String volume, String target, String why, MigrationOptions terms) {
+            return new Offline(OfflineMove.of(state, List.of(), List.of(volume), target, why), volume, Set.of(), terms);
         }
 
         @Override
@@ -101,35 +101,35 @@ public sealed interface MoveStep {
         }
 
         @Override
-        public boolean hasArrived(Picture picture) {
-            return move.hasArrived(picture);
+        public boolean hasArrived(ClusterState state) {
+            return move.hasArrived(state);
         }
     }
 
     /** Returns the next step of a plan, with the default options. */
-    static MoveStep next(Picture picture, MovePlan plan, String target, String why) {
-        return next(picture, plan, target, why, Terms.USUAL, false);
+    static MoveStep next(ClusterState state, MovePlan plan, String target, String why) {
+        return next(state, plan, target, why, MigrationOptions.USUAL, false);
     }
 
     /** Returns the next step of a chosen move. */
-    static MoveStep next(Picture picture, MovePlan plan, ChosenMove move) {
+    static MoveStep next(ClusterState state, MovePlan plan, ChosenMove move) {
         return next(
-                picture, plan, move.target(), move.why(), move.terms(), move.mode() == ChosenMove.Mode.AUTO_REBALANCE);
+                state, plan, move.target(), move.why(), move.terms(), move.mode() == ChosenMove.Mode.AUTO_REBALANCE);
     }
 
     private static MoveStep next(
-            Picture picture, MovePlan plan, String target, String why, Terms terms, boolean automatic) {
-        OfflineMove offline = plan.offlineStep(picture, target, why).orElse(null);
+            ClusterState state, MovePlan plan, String target, String why, MigrationOptions terms, boolean automatic) {
+        OfflineMove offline = plan.offlineStep(state, target, why).orElse(null);
         if (offline != null) {
             return offline.copies()
                     ? new Offline(offline, offline.volumes().get(0), Set.of(), terms)
                     : new Offline(offline, plan.next(), plan.restarts(), terms);
         }
-        return new Live(newAttempt(picture, plan.next(), target), why, terms, automatic);
+        return new Live(newAttempt(state, plan.next(), target), why, terms, automatic);
     }
 
-    private static Attempt newAttempt(Picture picture, String vm, String target) {
-        Placement place = picture.placed(vm);
+    private static Attempt newAttempt(ClusterState state, String vm, String target) {
+        Placement place = state.placed(vm);
         return new Attempt(UUID.randomUUID().toString(), vm, place.host(), target, place.epoch());
     }
 }

@@ -1,11 +1,11 @@
 package dev.stardust.scheduler.move;
 
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.cluster.registry.Compare;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.vm.catalog.Json;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.cluster.kv.Change;
+import dev.stardust.cluster.kv.Compare;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Json;
+import dev.stardust.vm.state.Kind;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
@@ -22,8 +22,8 @@ import java.util.TreeMap;
 record PendingMove(ChosenMove move, Map<String, Origin> origins, Owner owner) {
     /** Identifies a VM and its placement. The id is null if the VM has none. */
     record Origin(String id, long epoch) {
-        static Origin of(Picture picture, String vm) {
-            return new Origin(picture.idOf(vm), picture.placed(vm).epoch());
+        static Origin of(ClusterState state, String vm) {
+            return new Origin(state.idOf(vm), state.placed(vm).epoch());
         }
     }
 
@@ -34,21 +34,21 @@ record PendingMove(ChosenMove move, Map<String, Origin> origins, Owner owner) {
      * @param id the boot id of that node, or a random id of the leader's executor
      */
     record Owner(String host, String id) {
-        boolean isLiveNode(Picture picture) {
-            return host != null && picture.find(Kind.ALIVE, host).equals(Optional.of(id));
+        boolean isLiveNode(ClusterState state) {
+            return host != null && state.find(Kind.ALIVE, host).equals(Optional.of(id));
         }
     }
 
-    static PendingMove of(Picture picture, ChosenMove move, Owner owner) {
+    static PendingMove of(ClusterState state, ChosenMove move, Owner owner) {
         Map<String, Origin> origins = new TreeMap<>();
-        move.vmsOn(picture, move.source()).forEach(vm -> origins.put(vm, Origin.of(picture, vm)));
+        move.vmsOn(state, move.source()).forEach(vm -> origins.put(vm, Origin.of(state, vm)));
         return new PendingMove(move, origins, owner);
     }
 
     /** Returns a VM on the source that was recreated, or has moved back, since the move was chosen. */
-    Optional<String> changedVm(Picture picture) {
-        return move.vmsOn(picture, move.source()).stream()
-                .filter(vm -> origins.containsKey(vm) && !origins.get(vm).equals(Origin.of(picture, vm)))
+    Optional<String> changedVm(ClusterState state) {
+        return move.vmsOn(state, move.source()).stream()
+                .filter(vm -> origins.containsKey(vm) && !origins.get(vm).equals(Origin.of(state, vm)))
                 .findFirst();
     }
 
@@ -60,14 +60,14 @@ record PendingMove(ChosenMove move, Map<String, Origin> origins, Owner owner) {
         return name.split("/", 2)[0];
     }
 
-    static Optional<PendingMove> find(Picture picture, String name) {
-        return picture.find(Kind.PENDING_MOVES, name).map(json -> Json.read(json, PendingMove.class));
+    static Optional<PendingMove> find(ClusterState state, String name) {
+        return state.find(Kind.PENDING_MOVES, name).map(json -> Json.read(json, PendingMove.class));
     }
 
     /** Returns a modifiable copy of all entries, sorted by name. */
-    static Map<String, PendingMove> all(Picture picture) {
+    static Map<String, PendingMove> all(ClusterState state) {
         Map<String, PendingMove> all = new TreeMap<>();
-        picture.all(Kind.PENDING_MOVES).forEach((name, json) -> all.put(name, Json.read(json, PendingMove.class)));
+        state.all(Kind.PENDING_MOVES).forEach((name, json) -> all.put(name, Json.read(json, PendingMove.class)));
         return all;
     }
 
@@ -76,10 +76,10 @@ record PendingMove(ChosenMove move, Map<String, Origin> origins, Owner owner) {
     }
 
     /** Returns the transaction that deletes an entry, unless another executor has taken it over. */
-    static Change<Void> delete(Picture picture, String name, Owner owner) {
+    static Change<Void> delete(ClusterState state, String name, Owner owner) {
         return new Change<>(
-                List.of(picture.unchanged(Kind.PENDING_MOVES, name)),
-                find(picture, name)
+                List.of(state.unchanged(Kind.PENDING_MOVES, name)),
+                find(state, name)
                         .filter(entry -> entry.owner().equals(owner))
                         .map(entry -> List.of(Kind.PENDING_MOVES.delete(name)))
                         .orElse(List.of()),
@@ -87,15 +87,15 @@ record PendingMove(ChosenMove move, Map<String, Origin> origins, Owner owner) {
     }
 
     /** Returns the transaction that gives the abandoned moves of a job to the leader. Its result is those moves. */
-    static Change<Map<String, PendingMove>> takeOver(Picture picture, String job, Owner leader, long term) {
-        Map<String, PendingMove> taken = all(picture);
+    static Change<Map<String, PendingMove>> takeOver(ClusterState state, String job, Owner leader, long term) {
+        Map<String, PendingMove> taken = all(state);
         taken.keySet().removeIf(name -> !jobOf(name).equals(job));
-        taken.values().removeIf(entry -> entry.owner().isLiveNode(picture));
+        taken.values().removeIf(entry -> entry.owner().isLiveNode(state));
         taken.replaceAll((name, entry) -> new PendingMove(entry.move(), entry.origins(), leader));
         List<Compare> when = new ArrayList<>(List.of(new Compare.InTerm(term)));
         List<Op> then = new ArrayList<>();
         taken.forEach((name, entry) -> {
-            when.add(picture.unchanged(Kind.PENDING_MOVES, name));
+            when.add(state.unchanged(Kind.PENDING_MOVES, name));
             then.add(entry.put(name));
         });
         return new Change<>(when, then, taken);

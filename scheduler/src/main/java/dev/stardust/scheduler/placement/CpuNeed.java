@@ -1,8 +1,8 @@
 package dev.stardust.scheduler.placement;
 
-import dev.stardust.vm.catalog.CpuUseEntry;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.CpuUseEntry;
+import dev.stardust.vm.state.VmEntry;
 
 /**
  * What a VM adds to the CPUs of a host.
@@ -12,9 +12,9 @@ import dev.stardust.vm.catalog.VmEntry;
 public record CpuNeed(int vcpus, int millicores) {
     public static final CpuNeed NONE = new CpuNeed(0, 0);
 
-    static CpuNeed of(Picture picture, VmEntry vm) {
+    static CpuNeed of(ClusterState state, VmEntry vm) {
         return new CpuNeed(
-                vm.mostCpus(), CpuUseEntry.ofVm(picture, vm.spec().name()).wanted());
+                vm.mostCpus(), CpuUseEntry.ofVm(state, vm.spec().name()).wanted());
     }
 
     CpuNeed plus(CpuNeed more) {

@@ -1,11 +1,11 @@
 package dev.stardust.scheduler.placement;
 
-import dev.stardust.vm.catalog.DefaultReplication;
-import dev.stardust.vm.catalog.DiskReplicas;
-import dev.stardust.vm.catalog.MemoryEntry;
-import dev.stardust.vm.catalog.Mirrors;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.DefaultReplication;
+import dev.stardust.vm.state.DiskReplicas;
+import dev.stardust.vm.state.MemoryEntry;
+import dev.stardust.vm.state.Mirrors;
+import dev.stardust.vm.state.VmEntry;
 import java.util.Optional;
 
 /** Decides whether other hosts have what a VM wrote to its own disks and its persistent memory. Has no side effects. */
@@ -17,25 +17,25 @@ final class DataCopies {
      *
      * @param shutDown whether the host is expected back, so that no data is given up
      */
-    static Optional<String> missing(Picture picture, VmEntry vm, String host, boolean shutDown) {
+    static Optional<String> missing(ClusterState state, VmEntry vm, String host, boolean shutDown) {
         if (vm.awaitsDiskSnapshot() && !vm.ruled().acceptsLoss()) {
             return Optional.of("a deploy must save its disks before it replaces them");
         }
         boolean mayStartEmpty = !shutDown && (vm.ruled().acceptsLoss() || vm.awaitsDiskReset());
         if (DefaultReplication.wouldLoseWrites(vm) && !mayStartEmpty) {
             return Optional.of(
-                    picture.hosts().size() < DefaultReplication.LEAST_HOSTS
+                    state.hosts().size() < DefaultReplication.LEAST_HOSTS
                             ? "failover needs at least " + DefaultReplication.LEAST_HOSTS + " hosts"
                             : "its disks have no copy on another host. They get copies at its next start");
         }
         for (int disk : DiskReplicas.disksOf(vm.spec())) {
             String name = DiskReplicas.name(vm.spec(), disk);
-            boolean needed = DiskReplicas.exists(picture, name) || !(mayStartEmpty || (!shutDown && isUnusedJob(vm)));
-            if (needed && !Mirrors.existsWithout(picture, name, host)) {
-                return Optional.of("its disks have" + describeMissing(picture, name));
+            boolean needed = DiskReplicas.exists(state, name) || !(mayStartEmpty || (!shutDown && isUnusedJob(vm)));
+            if (needed && !Mirrors.existsWithout(state, name, host)) {
+                return Optional.of("its disks have" + describeMissing(state, name));
             }
         }
-        return MemoryEntry.of(picture, vm.spec())
+        return MemoryEntry.of(state, vm.spec())
                 .filter(memory -> memory.head() != null
                         && memory.replica() == null
                         && !vm.ruled().acceptsLoss())
@@ -48,7 +48,7 @@ final class DataCopies {
     }
 
     /** Returns a phrase that follows "has", for a disk or volume without a usable copy. */
-    static String describeMissing(Picture picture, String name) {
-        return DiskReplicas.exists(picture, name) ? " no copy in sync on another living host" : " no replica yet";
+    static String describeMissing(ClusterState state, String name) {
+        return DiskReplicas.exists(state, name) ? " no copy in sync on another living host" : " no replica yet";
     }
 }

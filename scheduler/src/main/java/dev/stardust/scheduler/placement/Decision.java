@@ -6,10 +6,10 @@ import java.util.stream.Collectors;
 /** The result of placing a VM: the chosen host, or why no host can take the VM. */
 public sealed interface Decision {
     /** The VM is placed on this host. */
-    record Placed(Demand demand, String hostId) implements Decision {}
+    record Placed(PlacementRequest demand, String hostId) implements Decision {}
 
     /** No host can take the VM. {@code reasons} holds the reason for each host, by host name. */
-    record Refused(Demand demand, Map<String, String> reasons) implements Decision {
+    record Refused(PlacementRequest demand, Map<String, String> reasons) implements Decision {
         public Refused {
             reasons = Map.copyOf(reasons);
         }

@@ -1,11 +1,11 @@
 package dev.stardust.scheduler.placement;
 
-import dev.stardust.vm.actor.VmState;
-import dev.stardust.vm.actor.VmView;
-import dev.stardust.vm.catalog.DeploymentEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.host.VmState;
+import dev.stardust.vm.host.VmView;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.DeploymentEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.Placement;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -18,22 +18,22 @@ import java.util.stream.Collectors;
  *
  * @param views the status of the VMs on {@link #hostsToAsk}; a VM without one counts as unavailable
  */
-public record Disruptions(Picture picture, Map<String, VmView> views) {
+public record Disruptions(ClusterState clusterState, Map<String, VmView> views) {
     /** Returns the live hosts that have VMs of the limited deployments on a host. */
-    public static Set<String> hostsToAsk(Picture picture, String host) {
-        return picture.index().vmsOn(host).stream()
-                .map(vm -> picture.vms().get(vm).deployment())
+    public static Set<String> hostsToAsk(ClusterState clusterState, String host) {
+        return clusterState.index().vmsOn(host).stream()
+                .map(vm -> clusterState.vms().get(vm).deployment())
                 .distinct()
-                .filter(deployment -> limitOf(picture, deployment).isPresent())
-                .flatMap(deployment -> picture.index().vmsOf(deployment).stream())
-                .flatMap(vm -> picture.find(Kind.PLACEMENTS, vm).stream())
+                .filter(deployment -> limitOf(clusterState, deployment).isPresent())
+                .flatMap(deployment -> clusterState.index().vmsOf(deployment).stream())
+                .flatMap(vm -> clusterState.find(Kind.PLACEMENTS, vm).stream())
                 .map(Placement::host)
-                .filter(picture.living()::contains)
+                .filter(clusterState.living()::contains)
                 .collect(Collectors.toSet());
     }
 
-    private static Optional<Integer> limitOf(Picture picture, String deployment) {
-        return DeploymentEntry.of(picture, deployment).map(DeploymentEntry::maxUnavailable);
+    private static Optional<Integer> limitOf(ClusterState clusterState, String deployment) {
+        return DeploymentEntry.of(clusterState, deployment).map(DeploymentEntry::maxUnavailable);
     }
 
     /**
@@ -46,12 +46,12 @@ public record Disruptions(Picture picture, Map<String, VmView> views) {
         Map<String, List<String>> byDeployment = restarts.stream()
                 .filter(vm -> !isUnavailable(vm))
                 .collect(Collectors.groupingBy(
-                        vm -> picture.vms().get(vm).deployment(), TreeMap::new, Collectors.toList()));
+                        vm -> clusterState.vms().get(vm).deployment(), TreeMap::new, Collectors.toList()));
         for (Map.Entry<String, List<String>> own : byDeployment.entrySet()) {
-            int limit = limitOf(picture, own.getKey()).orElse(Integer.MAX_VALUE);
+            int limit = limitOf(clusterState, own.getKey()).orElse(Integer.MAX_VALUE);
             List<String> others = limit == Integer.MAX_VALUE
                     ? List.of()
-                    : picture.index().vmsOf(own.getKey()).stream()
+                    : clusterState.index().vmsOf(own.getKey()).stream()
                             .filter(vm -> planned.contains(vm) || isUnavailable(vm))
                             .toList();
             if (!others.isEmpty() && others.size() + own.getValue().size() > limit) {
@@ -71,7 +71,7 @@ public record Disruptions(Picture picture, Map<String, VmView> views) {
         if (MovePlan.isStopped(view)) {
             return view.toRun();
         }
-        return picture.isRelocating(vm)
+        return clusterState.isRelocating(vm)
                 || (view.in(VmState.RUNNING)
                         && !Set.of("", "healthy").contains(view.guest().health()));
     }

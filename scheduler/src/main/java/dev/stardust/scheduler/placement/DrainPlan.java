@@ -1,20 +1,20 @@
 package dev.stardust.scheduler.placement;
 
+import dev.stardust.cluster.kv.Change;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.vm.actor.VmState;
-import dev.stardust.vm.actor.VmView;
-import dev.stardust.vm.catalog.DrainEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.MoveEntry;
-import dev.stardust.vm.catalog.OfflineMove;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.ReadOnlyCopy;
-import dev.stardust.vm.catalog.ShutdownEntry;
-import dev.stardust.vm.catalog.VmEntry;
-import dev.stardust.vm.catalog.VolumeEntry;
-import dev.stardust.vm.driver.Capability;
+import dev.stardust.vm.host.VmState;
+import dev.stardust.vm.host.VmView;
 import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.spec.driver.Capability;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.DrainEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.MoveEntry;
+import dev.stardust.vm.state.OfflineMove;
+import dev.stardust.vm.state.ReadOnlyCopy;
+import dev.stardust.vm.state.ShutdownEntry;
+import dev.stardust.vm.state.VmEntry;
+import dev.stardust.vm.state.VolumeEntry;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -29,7 +29,7 @@ import java.util.stream.Collectors;
  * own, so a new leader continues an unfinished drain.
  */
 public final class DrainPlan {
-    private final Picture picture;
+    private final ClusterState clusterState;
     private final String host;
     private final DrainEntry drain;
     private final Map<String, VmView> views;
@@ -38,7 +38,7 @@ public final class DrainPlan {
     private final Map<String, MovePlan> moves = new HashMap<>();
 
     /** The status of a VM in a drain. */
-    public enum Fate {
+    public enum DrainStatus {
         /** The VM is moving. */
         MOVING,
         /** The VM is waiting to move: {@link MovePlan} says how. */
@@ -61,23 +61,23 @@ public final class DrainPlan {
      * @param to the id of the target host, or empty
      * @param why the reason why the VM does not move, or empty
      */
-    public record Step(String vm, Fate fate, String to, String why) {}
+    public record Step(String vm, DrainStatus status, String to, String why) {}
 
     /**
      * Plans a drain, which need not have started.
      *
      * @param views the status of the VMs as the host reports it
      */
-    public DrainPlan(Picture picture, String host, DrainEntry drain, Map<String, VmView> views, long nowMs) {
-        this.picture = picture;
+    public DrainPlan(ClusterState clusterState, String host, DrainEntry drain, Map<String, VmView> views, long nowMs) {
+        this.clusterState = clusterState;
         this.host = host;
         this.drain = drain;
         this.views = views;
-        hosts = HostView.of(picture).stream()
+        hosts = HostView.of(clusterState).stream()
                 .map(each -> each.id().equals(host) ? each.whenDrained() : each)
                 .toList();
         boolean late = drain.stopAtMs() != null && nowMs >= drain.stopAtMs();
-        List<String> here = List.copyOf(picture.index().vmsOn(host));
+        List<String> here = List.copyOf(clusterState.index().vmsOn(host));
         here.forEach(vm -> settled(vm, views.get(vm), late).ifPresent(this::add));
         Set<String> settled = Set.copyOf(steps.keySet());
         for (String vm : here) {
@@ -89,7 +89,7 @@ public final class DrainPlan {
                 .filter(vm ->
                         moves.containsKey(vm) && moves.get(vm).vms().get(0).equals(vm))
                 .map(vm -> moves.get(vm).demand())
-                .sorted(Demand.placementOrder(host))
+                .sorted(PlacementRequest.placementOrder(host))
                 .toList());
     }
 
@@ -98,9 +98,9 @@ public final class DrainPlan {
      *
      * @param views the status of the VMs as the host reports it
      */
-    public static List<Step> of(Picture picture, String host, Map<String, VmView> views, long nowMs) {
-        DrainEntry drain = picture.find(Kind.DRAINS, host).orElse(new DrainEntry(null));
-        return new DrainPlan(picture, host, drain, views, nowMs).vms();
+    public static List<Step> of(ClusterState clusterState, String host, Map<String, VmView> views, long nowMs) {
+        DrainEntry drain = clusterState.find(Kind.DRAINS, host).orElse(new DrainEntry(null));
+        return new DrainPlan(clusterState, host, drain, views, nowMs).vms();
     }
 
     /** Returns a step for each VM of the host. */
@@ -118,9 +118,9 @@ public final class DrainPlan {
                     && !move.restarts().isEmpty()) {
                 limits.obstacle(move.restarts(), planned)
                         .ifPresentOrElse(
-                                why -> move.vms().forEach(vm -> add(new Step(vm, Fate.BUSY, "", why))),
+                                why -> move.vms().forEach(vm -> add(new Step(vm, DrainStatus.BUSY, "", why))),
                                 // A stuck move is retried rarely, and must not hold up the others.
-                                () -> planned.addAll(step.fate() == Fate.STUCK ? Set.of() : move.restarts()));
+                                () -> planned.addAll(step.status() == DrainStatus.STUCK ? Set.of() : move.restarts()));
             }
         }
         return this;
@@ -134,51 +134,55 @@ public final class DrainPlan {
     /** Returns a step for each volume of the host that none of its VMs uses. */
     public List<Step> volumes() {
         Set<String> used = steps.keySet().stream()
-                .map(picture.vms()::get)
-                .flatMap(picture::reservedBy)
+                .map(clusterState.vms()::get)
+                .flatMap(clusterState::reservedBy)
                 .flatMap(spec -> spec.extras().volumes().stream())
                 .map(VolumeMount::name)
                 .collect(Collectors.toSet());
-        return picture.volumes().keySet().stream()
-                .filter(volume -> OfflineMove.isOn(picture, volume, host)
+        return clusterState.volumes().keySet().stream()
+                .filter(volume -> OfflineMove.isOn(clusterState, volume, host)
                         && !used.contains(volume)
-                        && !ShutdownEntry.ownsDrain(picture, host))
+                        && !ShutdownEntry.ownsDrain(clusterState, host))
                 .map(this::volumeStep)
                 .toList();
     }
 
     /** Returns the ids of the hosts that could take a queued or stuck volume, the best one first. */
     public List<String> targetsOf(String volume) {
-        return MovePlan.targetsOfVolume(picture, hosts, volume);
+        return MovePlan.targetsOfVolume(clusterState, hosts, volume);
     }
 
     private Step volumeStep(String volume) {
-        VolumeEntry entry = picture.volumes().get(volume);
+        VolumeEntry entry = clusterState.volumes().get(volume);
         if (entry.copyOn() != null) {
-            boolean surplus = ReadOnlyCopy.surplusHost(picture, volume).equals(Optional.of(host));
+            boolean surplus = ReadOnlyCopy.surplusHost(clusterState, volume).equals(Optional.of(host));
             return new Step(
                     volume,
-                    Fate.BUSY,
+                    DrainStatus.BUSY,
                     "",
                     surplus
                             ? "the host is about to delete its read-only copy"
                             : "two hosts have it until the move of its VMs has ended");
         }
         String reservation = MoveEntry.nameOfVolume(volume);
-        if (picture.goingTo(reservation).isPresent()) {
-            return new Step(volume, Fate.MOVING, picture.goingTo(reservation).get(), "");
+        if (clusterState.goingTo(reservation).isPresent()) {
+            return new Step(
+                    volume,
+                    DrainStatus.MOVING,
+                    clusterState.goingTo(reservation).get(),
+                    "");
         }
         try {
-            MovePlan.requireMovableVolume(picture, volume);
+            MovePlan.requireMovableVolume(clusterState, volume);
             return queued(volume, targetsOf(volume).get(0), drain.failureOf(reservation));
         } catch (ClusterException e) {
-            return new Step(volume, Fate.RESTS, "", e.getMessage());
+            return new Step(volume, DrainStatus.RESTS, "", e.getMessage());
         }
     }
 
     private static Step queued(String name, String target, Optional<String> failure) {
-        return failure.map(cause -> new Step(name, Fate.STUCK, target, "its last move failed: " + cause))
-                .orElse(new Step(name, Fate.QUEUED, target, ""));
+        return failure.map(cause -> new Step(name, DrainStatus.STUCK, target, "its last move failed: " + cause))
+                .orElse(new Step(name, DrainStatus.QUEUED, target, ""));
     }
 
     private void add(Step step) {
@@ -187,45 +191,50 @@ public final class DrainPlan {
 
     private void stay(String vm, String why) {
         moves.remove(vm);
-        add(new Step(vm, MovePlan.isStopped(views.get(vm)) ? Fate.RESTS : Fate.STAYS, "", why));
+        add(new Step(vm, MovePlan.isStopped(views.get(vm)) ? DrainStatus.RESTS : DrainStatus.STAYS, "", why));
     }
 
     /** Returns the step of a VM that needs no move now. */
     private Optional<Step> settled(String vm, VmView view, boolean late) {
-        Optional<String> target = MovePlan.movingTo(picture, vm);
+        Optional<String> target = MovePlan.movingTo(clusterState, vm);
         if (target.isPresent()) {
-            return target.map(to -> new Step(vm, Fate.MOVING, to, ""));
+            return target.map(to -> new Step(vm, DrainStatus.MOVING, to, ""));
         }
-        if (ShutdownEntry.ownsDrain(picture, host)
+        if (ShutdownEntry.ownsDrain(clusterState, host)
                 && view != null
                 && (MovePlan.isStopped(view) || view.in(VmState.SLEEPING))) {
-            return Optional.of(new Step(vm, Fate.RESTS, "", "it stays on the host during the shutdown"));
+            return Optional.of(new Step(vm, DrainStatus.RESTS, "", "it stays on the host during the shutdown"));
         }
         if (MovePlan.isStopped(view)) {
             return Optional.empty();
         }
         if (view == null || !view.in(VmState.RUNNING, VmState.PAUSED, VmState.SLEEPING)) {
             return Optional.of(new Step(
-                    vm, Fate.BUSY, "", view == null ? "its host reports no status for it" : "it is " + view.state()));
+                    vm,
+                    DrainStatus.BUSY,
+                    "",
+                    view == null ? "its host reports no status for it" : "it is " + view.state()));
         }
-        return late ? Optional.of(new Step(vm, Fate.STOPS, "", "the drain's deadline has passed")) : Optional.empty();
+        return late
+                ? Optional.of(new Step(vm, DrainStatus.STOPS, "", "the drain's deadline has passed"))
+                : Optional.empty();
     }
 
     private void planMove(String vm, Set<String> settled) {
         try {
-            MovePlan move = MovePlan.of(picture, hosts, vm, views, member -> restartOf(views.get(member)));
+            MovePlan move = MovePlan.of(clusterState, hosts, vm, views, member -> restartOf(views.get(member)));
             if (move.method() == MovePlan.Method.LIVE
                     && move.vms().stream()
                             .anyMatch(other ->
-                                    settled.contains(other) && steps.get(other).fate() == Fate.RESTS)) {
+                                    settled.contains(other) && steps.get(other).status() == DrainStatus.RESTS)) {
                 stay(vm, "it shares a volume with a VM that stays on the host during the shutdown");
                 return;
             }
             move.vms().stream()
-                    .filter(other -> settled.contains(other) && steps.get(other).fate() != Fate.RESTS)
+                    .filter(other -> settled.contains(other) && steps.get(other).status() != DrainStatus.RESTS)
                     .findFirst()
                     .ifPresentOrElse(
-                            other -> add(new Step(vm, Fate.BUSY, "", "it shares a volume with " + other)),
+                            other -> add(new Step(vm, DrainStatus.BUSY, "", "it shares a volume with " + other)),
                             () -> move.vms().forEach(member -> moves.put(member, move)));
         } catch (ClusterException e) {
             stay(vm, e.getMessage());
@@ -239,7 +248,9 @@ public final class DrainPlan {
         if (view == null) {
             return MovePlan.Restart.IF_NEEDED;
         }
-        Demand live = Demand.of(picture, picture.vms().get(view.name()), "").migrating(picture, view);
+        PlacementRequest live = PlacementRequest.of(
+                        clusterState, clusterState.vms().get(view.name()), "")
+                .migrating(clusterState, view);
         boolean cannotMigrate =
                 (drain.mustRestart() != null && drain.mustRestart().contains(view.name()))
                         || hosts.stream().allMatch(other -> other.obstacle(live).isPresent());
@@ -250,10 +261,10 @@ public final class DrainPlan {
     public boolean mayRestart(String vm) {
         return drain.allowRestart() != null
                 && views.get(vm).in(VmState.RUNNING)
-                && picture.vms().get(vm).passing() == null;
+                && clusterState.vms().get(vm).passing() == null;
     }
 
-    private void place(List<Demand> demands) {
+    private void place(List<PlacementRequest> demands) {
         for (Decision decision : Placer.place(hosts, demands)) {
             if (decision instanceof Decision.Placed placed) {
                 MovePlan move = moves.get(placed.demand().vm());
@@ -271,7 +282,7 @@ public final class DrainPlan {
 
     /** A dry run must not claim that the host is drained. */
     private String explain(Decision.Refused refused) {
-        return picture.find(Kind.DRAINS, host).isPresent()
+        return clusterState.find(Kind.DRAINS, host).isPresent()
                 ? refused.message()
                 : refused.message().replace(HostView.find(hosts, host).drainedText(), "is the host to drain");
     }
@@ -279,7 +290,8 @@ public final class DrainPlan {
     /** All VMs of a move wait for its next step. */
     private Optional<String> failureOf(MovePlan move) {
         return drain.failureOf(move.next()).or(() -> move.volumes().stream()
-                .filter(volume -> picture.find(Kind.VOLUMES, volume)
+                .filter(volume -> clusterState
+                        .find(Kind.VOLUMES, volume)
                         .map(VolumeEntry::copyOn)
                         .isEmpty())
                 .flatMap(volume -> drain.failureOf(MoveEntry.nameOfVolume(volume)).stream())
@@ -295,10 +307,10 @@ public final class DrainPlan {
      * Cancels the move of a stopped VM, which cannot commit without its reservation. The reservation of a live
      * migration is kept.
      */
-    public static Change<Void> cancelRelocation(Picture picture, String vm) {
+    public static Change<Void> cancelRelocation(ClusterState clusterState, String vm) {
         return new Change<>(
-                List.of(picture.unchanged(Kind.BOOKINGS, vm)),
-                picture.isRelocating(vm) ? List.of(Kind.BOOKINGS.delete(vm)) : List.of(),
+                List.of(clusterState.unchanged(Kind.BOOKINGS, vm)),
+                clusterState.isRelocating(vm) ? List.of(Kind.BOOKINGS.delete(vm)) : List.of(),
                 null);
     }
 }

@@ -1,27 +1,27 @@
 package dev.stardust.scheduler.placement;
 
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.cluster.registry.Compare;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.vm.catalog.ArrivalEntry;
-import dev.stardust.vm.catalog.DiskReplicas;
-import dev.stardust.vm.catalog.GuardEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.LeftBehind;
-import dev.stardust.vm.catalog.Mirrors;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.ShutdownEntry;
-import dev.stardust.vm.catalog.SnapshotEntry;
-import dev.stardust.vm.catalog.SpecChange;
-import dev.stardust.vm.catalog.VmEntry;
-import dev.stardust.vm.catalog.VolumeEntry;
-import dev.stardust.vm.network.PortForward;
-import dev.stardust.vm.spec.Extras;
+import dev.stardust.cluster.kv.Change;
+import dev.stardust.cluster.kv.Compare;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.vm.spec.MachineOptions;
 import dev.stardust.vm.spec.PersistentMemory;
-import dev.stardust.vm.spec.Rules;
+import dev.stardust.vm.spec.RunPolicy;
 import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.spec.network.PortForward;
+import dev.stardust.vm.state.ArrivalEntry;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.DiskReplicas;
+import dev.stardust.vm.state.GuardEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.Mirrors;
+import dev.stardust.vm.state.Placement;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.ShutdownEntry;
+import dev.stardust.vm.state.SnapshotEntry;
+import dev.stardust.vm.state.SpecChange;
+import dev.stardust.vm.state.StaleDisks;
+import dev.stardust.vm.state.VmEntry;
+import dev.stardust.vm.state.VolumeEntry;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -54,37 +54,37 @@ public final class FailoverPlan {
     private FailoverPlan() {}
 
     /** Returns a step for each VM that should be running and that fencing has certainly killed on its dead host. */
-    public static List<Step> of(Picture picture, Instant now) {
+    public static List<Step> of(ClusterState state, Instant now) {
         List<Step> steps = new ArrayList<>();
         Map<String, Step> looking = new HashMap<>();
-        List<Demand> demands = new ArrayList<>();
-        picture.all(Kind.GUARDS).forEach((vm, guard) -> {
-            if (isDown(picture, vm, guard.place()) && !VolumeGroup.staysStopped(picture, vm)) {
-                Step step = restartStep(picture, vm, guard.place(), now);
+        List<PlacementRequest> demands = new ArrayList<>();
+        state.all(Kind.GUARDS).forEach((vm, guard) -> {
+            if (isDown(state, vm, guard.place()) && !VolumeGroup.staysStopped(state, vm)) {
+                Step step = restartStep(state, vm, guard.place(), now);
                 if (step.entry() == null) {
                     steps.add(step);
                 } else {
                     looking.put(vm, step);
-                    demands.add(
-                            Demand.of(picture, step.entry(), step.entry().spec().needs())
-                                    .starting(picture, step.entry().spec())
-                                    .liking(portsTaken(picture, step.entry().spec())));
+                    demands.add(PlacementRequest.of(
+                                    state, step.entry(), step.entry().spec().needs())
+                            .starting(state, step.entry().spec())
+                            .liking(portsTaken(state, step.entry().spec())));
                 }
             }
         });
         if (demands.isEmpty()) {
             return steps;
         }
-        demands.sort(
-                Demand.placementOrder(looking.get(demands.get(0).vm()).from().host()));
-        List<HostView> hosts = HostView.of(picture);
+        demands.sort(PlacementRequest.placementOrder(
+                looking.get(demands.get(0).vm()).from().host()));
+        List<HostView> hosts = HostView.of(state);
         Placer placer = new Placer(hosts);
         Set<String> grouped = new HashSet<>();
-        for (Demand demand : demands) {
-            List<String> group = MovePlan.sharingVolumes(picture, demand.vm());
+        for (PlacementRequest demand : demands) {
+            List<String> group = MovePlan.sharingVolumes(state, demand.vm());
             if (group.size() > 1) {
                 if (grouped.addAll(group)) {
-                    steps.addAll(VolumeGroup.placed(picture, group, looking, hosts, placer));
+                    steps.addAll(VolumeGroup.placed(state, group, looking, hosts, placer));
                 }
                 continue;
             }
@@ -99,46 +99,46 @@ public final class FailoverPlan {
     }
 
     /** A host that is shut down returns with its disks, so only the VMs that lose nothing leave it. */
-    private static boolean isDown(Picture picture, String vm, Placement place) {
-        ShutdownEntry shutdown = picture.find(Kind.SHUTDOWNS, place.host()).orElse(null);
+    private static boolean isDown(ClusterState state, String vm, Placement place) {
+        ShutdownEntry shutdown = state.find(Kind.SHUTDOWNS, place.host()).orElse(null);
         boolean stopped = (shutdown != null && shutdown.stopped())
-                ? !picture.living().contains(place.host())
-                : picture.hasKilled(place.host(), vm);
+                ? !state.living().contains(place.host())
+                : state.hasKilled(place.host(), vm);
         return stopped
-                && picture.isAt(vm, place.host(), place.epoch())
+                && state.isAt(vm, place.host(), place.epoch())
                 && (shutdown == null
                         || (!shutdown.sleeping().contains(vm)
-                                && picture.find(Kind.VMS, vm)
-                                        .map(entry -> Mirrors.withMirroredMounts(picture, entry))
+                                && state.find(Kind.VMS, vm)
+                                        .map(entry -> Mirrors.withMirroredMounts(state, entry))
                                         .filter(FailoverPlan::losesNothing)
                                         .isPresent()));
     }
 
     /** Whether a VM fails over with all the data that it has flushed. */
     public static boolean losesNothing(VmEntry vm) {
-        Extras extras = vm.spec().extras();
+        MachineOptions extras = vm.spec().extras();
         return vm.failsOver()
-                && vm.ruled().from() != Rules.Origin.SNAPSHOT
+                && vm.ruled().from() != RunPolicy.Origin.SNAPSHOT
                 && (extras.replicatesDisks() || !vm.spec().hasWritableDisk())
                 && (extras.persistentMemory() == null || hasReplicatedMemory(vm));
     }
 
     /** Returns a penalty for each host on which another VM publishes one of this VM's ports. */
-    static Map<String, Double> portsTaken(Picture picture, ResolvedSpec vm) {
+    static Map<String, Double> portsTaken(ClusterState state, ResolvedSpec vm) {
         List<PortForward> ports = vm.hostPorts();
         Map<String, Double> taken = new HashMap<>();
         if (!ports.isEmpty()) {
-            picture.placements().forEach((name, place) -> picture.find(Kind.VMS, name)
+            state.placements().forEach((name, place) -> state.find(Kind.VMS, name)
                     .filter(other -> other.spec().hostPorts().stream()
                             .anyMatch(port -> ports.stream().anyMatch(port::collides)))
-                    .ifPresent(other -> taken.put(place.host(), -Demand.BESIDE)));
+                    .ifPresent(other -> taken.put(place.host(), -PlacementRequest.BESIDE)));
         }
         return taken;
     }
 
     /** Returns why the VM could not fail over if its host died now. */
-    public static Optional<String> obstacle(Picture picture, String vm, Instant now) {
-        return Optional.of(restartStep(picture, vm, picture.placed(vm), now))
+    public static Optional<String> obstacle(ClusterState state, String vm, Instant now) {
+        return Optional.of(restartStep(state, vm, state.placed(vm), now))
                 .filter(step -> step.entry() == null)
                 .map(Step::words);
     }
@@ -148,33 +148,33 @@ public final class FailoverPlan {
     }
 
     /** Returns a step with the entry to start on another host. The entry is null if the VM cannot fail over. */
-    private static Step restartStep(Picture picture, String vm, Placement from, Instant now) {
-        VmEntry entry = Mirrors.withMirroredMounts(picture, picture.vms().get(vm));
+    private static Step restartStep(ClusterState state, String vm, Placement from, Instant now) {
+        VmEntry entry = Mirrors.withMirroredMounts(state, state.vms().get(vm));
         // The handover cancels the move of a stopped VM.
-        boolean migrates = !picture.isRelocating(vm)
-                && picture.goingTo(vm).filter(picture.living()::contains).isPresent();
-        if (migrates || picture.mayRunAhead(vm)) {
+        boolean migrates = !state.isRelocating(vm)
+                && state.goingTo(vm).filter(state.living()::contains).isPresent();
+        if (migrates || state.mayRunAhead(vm)) {
             return waits(vm, from, "its migration must be cancelled first");
         }
-        boolean shutDown = picture.find(Kind.SHUTDOWNS, from.host()).isPresent();
-        Optional<String> bound = DataCopies.missing(picture, entry, from.host(), shutDown)
-                .or(() -> volumeObstacle(picture, entry))
-                .or(() -> VolumeGroup.obstacle(picture, entry));
+        boolean shutDown = state.find(Kind.SHUTDOWNS, from.host()).isPresent();
+        Optional<String> bound = DataCopies.missing(state, entry, from.host(), shutDown)
+                .or(() -> volumeObstacle(state, entry))
+                .or(() -> VolumeGroup.obstacle(state, entry));
         if (bound.isPresent()) {
             return waits(vm, from, bound.get());
         }
-        String died = "its host " + picture.hostName(from.host())
+        String died = "its host " + state.hostName(from.host())
                 + (shutDown ? " was shut down" : " died")
                 + "; it was restarted from ";
-        if (entry.ruled().from() != Rules.Origin.SNAPSHOT) {
+        if (entry.ruled().from() != RunPolicy.Origin.SNAPSHOT) {
             VmEntry next = restarted(entry);
-            return new Step(vm, from, "", next, died + FailoverSource.of(picture, next));
+            return new Step(vm, from, "", next, died + FailoverSource.of(state, next));
         }
-        String latest = snapshotOf(picture, vm).orElse(null);
+        String latest = snapshotOf(state, vm).orElse(null);
         if (latest == null) {
             return waits(vm, from, "it has no snapshot taken since it was created or last changed");
         }
-        SnapshotEntry kept = picture.all(Kind.SNAPSHOTS).get(latest);
+        SnapshotEntry kept = state.all(Kind.SNAPSHOTS).get(latest);
         long lostMin =
                 Math.max(0, Duration.between(Instant.parse(kept.made()), now).toMinutes()) + 1;
         return new Step(
@@ -201,18 +201,18 @@ public final class FailoverPlan {
     }
 
     /** Names the data that a VM starts from if its host dies. */
-    public static String source(Picture picture, VmEntry entry) {
-        return entry.ruled().from() == Rules.Origin.SNAPSHOT
+    public static String source(ClusterState state, VmEntry entry) {
+        return entry.ruled().from() == RunPolicy.Origin.SNAPSHOT
                 ? "its latest snapshot"
-                : FailoverSource.of(picture, restarted(entry));
+                : FailoverSource.of(state, restarted(entry));
     }
 
-    private static Optional<String> volumeObstacle(Picture picture, VmEntry entry) {
+    private static Optional<String> volumeObstacle(ClusterState state, VmEntry entry) {
         for (VolumeMount volume : entry.spec().extras().volumes()) {
-            String host = Mirrors.owner(picture, volume.name()).orElse("");
-            if (volume.replicated() != null && !Mirrors.existsWithout(picture, volume.name(), host)) {
+            String host = Mirrors.owner(state, volume.name()).orElse("");
+            if (volume.replicated() != null && !Mirrors.existsWithout(state, volume.name(), host)) {
                 return Optional.of(
-                        "its volume " + volume.name() + " has" + DataCopies.describeMissing(picture, volume.name()));
+                        "its volume " + volume.name() + " has" + DataCopies.describeMissing(state, volume.name()));
             }
         }
         return Optional.empty();
@@ -226,14 +226,14 @@ public final class FailoverPlan {
     }
 
     /** Returns the snapshot that a VM restarts from if its host dies; empty if it has none or does not restart from one. */
-    public static Optional<String> snapshotOf(Picture picture, String vm) {
-        VmEntry entry = picture.vms().get(vm);
-        if (entry == null || !picture.failsOver(entry) || entry.ruled().from() != Rules.Origin.SNAPSHOT) {
+    public static Optional<String> snapshotOf(ClusterState state, String vm) {
+        VmEntry entry = state.vms().get(vm);
+        if (entry == null || !state.failsOver(entry) || entry.ruled().from() != RunPolicy.Origin.SNAPSHOT) {
             return Optional.empty();
         }
         // Only the VM's own ancestry counts: a snapshot from before its file changed would undo that change.
         String latest = entry.at();
-        Map<String, SnapshotEntry> all = picture.all(Kind.SNAPSHOTS);
+        Map<String, SnapshotEntry> all = state.all(Kind.SNAPSHOTS);
         while (latest != null && all.containsKey(latest) && all.get(latest).part() != null) {
             latest = all.get(latest).parent();
         }
@@ -275,33 +275,33 @@ public final class FailoverPlan {
      * Returns the transaction that reassigns the first batch of VMs, provided that their hosts are still dead. Its
      * result lists those steps.
      */
-    public static Change<List<Step>> change(Picture picture, List<Step> steps, long term) {
+    public static Change<List<Step>> change(ClusterState state, List<Step> steps, long term) {
         Set<String> batch = steps.stream()
                 .filter(step -> !step.to().isEmpty())
                 .limit(AT_ONCE)
-                .flatMap(step -> MovePlan.sharingVolumes(picture, step.vm()).stream())
+                .flatMap(step -> MovePlan.sharingVolumes(state, step.vm()).stream())
                 .collect(Collectors.toSet());
         List<Step> going =
                 steps.stream().filter(step -> batch.contains(step.vm())).toList();
         List<Compare> when = new ArrayList<>(List.of(new Compare.InTerm(term)));
         List<Op> then = new ArrayList<>();
         for (Step step : going) {
-            when.add(picture.unchanged(Kind.ALIVE, step.from().host()));
-            when.add(picture.unchanged(Kind.FENCED, step.from().host()));
-            when.add(picture.unchanged(Kind.SHUTDOWNS, step.from().host()));
+            when.add(state.unchanged(Kind.ALIVE, step.from().host()));
+            when.add(state.unchanged(Kind.FENCED, step.from().host()));
+            when.add(state.unchanged(Kind.SHUTDOWNS, step.from().host()));
             Stream.of(Kind.VMS, Kind.PLACEMENTS, Kind.GUARDS)
-                    .forEach(kind -> when.add(picture.unchanged(kind, step.vm())));
-            then.addAll(handOver(picture, step));
-            VmEntry before = picture.vms().get(step.vm());
+                    .forEach(kind -> when.add(state.unchanged(kind, step.vm())));
+            then.addAll(handOver(state, step));
+            VmEntry before = state.vms().get(step.vm());
             if (before.awaitsDiskReset()) {
-                then.addAll(DiskReplicas.deleteAll(picture, step.vm()));
+                then.addAll(DiskReplicas.deleteAll(state, step.vm()));
             }
         }
         return new Change<>(when, then, going);
     }
 
     /** Returns the operations that assign a VM to its new host, which starts the VM when it sees them. */
-    public static List<Op> handOver(Picture picture, Step step) {
+    public static List<Op> handOver(ClusterState state, Step step) {
         String vm = step.vm();
         String source = step.from().host();
         Placement next = new Placement(step.to(), step.from().epoch() + 1);
@@ -314,10 +314,10 @@ public final class FailoverPlan {
                 Kind.MIGRATIONS.delete(vm),
                 Kind.BOOKINGS.delete(vm),
                 Kind.RESIZES.delete(vm),
-                Kind.LEFT_BEHIND.put(
-                        LeftBehind.name(source, vm), Long.toString(step.from().epoch()))));
+                Kind.STALE_DISKS.put(
+                        StaleDisks.name(source, vm), Long.toString(step.from().epoch()))));
         for (VolumeMount volume : step.entry().spec().extras().volumes()) {
-            VolumeEntry known = picture.find(Kind.VOLUMES, volume.name()).orElse(new VolumeEntry(source, 0));
+            VolumeEntry known = state.find(Kind.VOLUMES, volume.name()).orElse(new VolumeEntry(source, 0));
             // Other volumes are created again from the VM's spec, which does not know of a later resize.
             boolean keepsData = volume.readOnly() || volume.replicated() != null;
             int sizeMib = keepsData ? Math.max(known.sizeMib(), volume.sizeMib()) : volume.sizeMib();

@@ -1,10 +1,10 @@
 package dev.stardust.scheduler.placement;
 
-import dev.stardust.vm.catalog.DiskReplicas;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.DiskReplicas;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.VmEntry;
 import java.util.List;
 import java.util.Map;
 
@@ -13,25 +13,25 @@ final class FailoverSource {
     private FailoverSource() {}
 
     /** Returns a phrase that follows "from", for the entry that the new host starts. */
-    static String of(Picture picture, VmEntry entry) {
+    static String of(ClusterState state, VmEntry entry) {
         boolean volumes = !entry.spec().extras().volumes().isEmpty();
-        if (DiskReplicas.exist(picture, entry)) {
+        if (DiskReplicas.exist(state, entry)) {
             return "the replicas of its disks" + (volumes ? " and volumes" : "");
         }
-        return disks(picture, entry) + (volumes ? " and the replicas of its volumes" : "");
+        return disks(state, entry) + (volumes ? " and the replicas of its volumes" : "");
     }
 
-    private static String disks(Picture picture, VmEntry entry) {
+    private static String disks(ClusterState state, VmEntry entry) {
         ResolvedSpec spec = entry.spec();
         if (spec.base() != null) {
             return "the memory and disks saved as " + spec.base();
         }
         boolean replaced = !manifests(spec).equals(manifests(entry.asMade().spec()));
-        if (!replaced && hasImages(picture, spec)) {
+        if (!replaced && hasImages(state, spec)) {
             return "its images";
         }
         // An entry does not record where its disks came from, and their snapshot or image may have been removed since.
-        return picture.all(Kind.SNAPSHOTS).entrySet().stream()
+        return state.all(Kind.SNAPSHOTS).entrySet().stream()
                 .filter(snapshot -> snapshot.getValue().part() == null
                         && manifests(snapshot.getValue().spec()).equals(manifests(spec)))
                 .map(Map.Entry::getKey)
@@ -43,8 +43,8 @@ final class FailoverSource {
                                 : "the disks that it was created with");
     }
 
-    private static boolean hasImages(Picture picture, ResolvedSpec spec) {
-        List<String> images = picture.all(Kind.IMAGES).values().stream()
+    private static boolean hasImages(ClusterState state, ResolvedSpec spec) {
+        List<String> images = state.all(Kind.IMAGES).values().stream()
                 .flatMap(image -> image.manifests().stream())
                 .toList();
         return spec.disks().stream().map(ResolvedSpec.Disk::origin).allMatch(images::contains);

@@ -1,9 +1,9 @@
 package dev.stardust.scheduler.placement;
 
-import dev.stardust.cluster.registry.Change;
+import dev.stardust.cluster.kv.Change;
 import dev.stardust.hypervisor.libc.DeadManTimer;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Kind;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
@@ -78,8 +78,8 @@ public final class FenceCore {
     }
 
     /** Returns the transaction that writes the flag. An earlier write that is still in flight cannot apply after it. */
-    public static Change<Boolean> change(Picture picture, String host, boolean fenced) {
+    public static Change<Boolean> change(ClusterState state, String host, boolean fenced) {
         return new Change<>(
-                List.of(picture.unchanged(Kind.FENCED, host)), List.of(Kind.FENCED.put(host, fenced)), fenced);
+                List.of(state.unchanged(Kind.FENCED, host)), List.of(Kind.FENCED.put(host, fenced)), fenced);
     }
 }

@@ -1,8 +1,8 @@
 package dev.stardust.scheduler.placement;
 
-import dev.stardust.vm.catalog.ClusterSetting;
-import dev.stardust.vm.catalog.CpuUseEntry;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.state.ClusterSetting;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.CpuUseEntry;
 import java.math.BigDecimal;
 import java.util.Optional;
 
@@ -31,17 +31,17 @@ public record HostCpus(int count, int allowedVcpus, CpuNeed taken) {
     /** The load in millicores below which a VM counts as idle. */
     static final int NEGLIGIBLE = 50;
 
-    static HostCpus of(Picture picture, String host, CpuNeed ofVms) {
-        int count = Math.max(1, picture.hosts().get(host).cpus());
-        int allowed = ClusterSetting.CPU_RATIO.isOn(picture)
-                ? new BigDecimal(ClusterSetting.CPU_RATIO.in(picture))
+    static HostCpus of(ClusterState state, String host, CpuNeed ofVms) {
+        int count = Math.max(1, state.hosts().get(host).cpus());
+        int allowed = ClusterSetting.CPU_RATIO.isOn(state)
+                ? new BigDecimal(ClusterSetting.CPU_RATIO.in(state))
                         .multiply(BigDecimal.valueOf(count))
                         .intValue()
                 : Integer.MAX_VALUE;
         return new HostCpus(
                 count,
                 allowed,
-                ofVms.plus(new CpuNeed(0, CpuUseEntry.of(picture, host).other())));
+                ofVms.plus(new CpuNeed(0, CpuUseEntry.of(state, host).other())));
     }
 
     /** Returns the CPUs with a VM added, or removed if {@code by} is -1. */

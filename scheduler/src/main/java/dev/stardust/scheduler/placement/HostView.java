@@ -3,12 +3,12 @@ package dev.stardust.scheduler.placement;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.ring.Zones;
-import dev.stardust.vm.catalog.HostLabels;
-import dev.stardust.vm.catalog.HostState;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.VmIndex;
 import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.HostLabels;
+import dev.stardust.vm.state.HostState;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.VmIndex;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -88,41 +88,47 @@ public record HostView(
     }
 
     /** All hosts of the cluster. */
-    public static List<HostView> of(Picture picture) {
-        VmIndex index = picture.index();
+    public static List<HostView> of(ClusterState clusterState) {
+        VmIndex index = clusterState.index();
         Map<String, HostView> views = new LinkedHashMap<>();
-        picture.hosts()
+        clusterState
+                .hosts()
                 .forEach((id, host) -> views.put(
                         id,
                         new HostView(
                                 id,
                                 host.name(),
-                                picture.stateOf(id),
+                                clusterState.stateOf(id),
                                 host.memoryMib(),
-                                Overcommit.usedMib(picture, id),
+                                Overcommit.usedMib(clusterState, id),
                                 index.countOn(id),
                                 host.hypervisors().stream()
                                         .map(Hypervisor::label)
                                         .toList(),
                                 index.groupsOn(id),
                                 index.volumesOn(id),
-                                picture.all(Kind.DRAINS).containsKey(id),
-                                picture.find(Kind.LABELS, id)
+                                clusterState.all(Kind.DRAINS).containsKey(id),
+                                clusterState
+                                        .find(Kind.LABELS, id)
                                         .map(HostLabels::labels)
                                         .orElse(Map.of()),
-                                picture.full().contains(id),
-                                picture.all(Kind.SILENT).containsKey(id),
+                                clusterState.full().contains(id),
+                                clusterState.all(Kind.SILENT).containsKey(id),
                                 HostCpus.of(
-                                        picture,
+                                        clusterState,
                                         id,
                                         new CpuNeed(index.reservedCpus(id), index.wantedMillicores(id))))));
         for (String vm : index.moving()) {
-            picture.goingTo(vm)
-                    .filter(to -> !picture.isOn(vm, to))
+            clusterState
+                    .goingTo(vm)
+                    .filter(to -> !clusterState.isOn(vm, to))
                     .ifPresent(to -> views.computeIfPresent(
                             to,
                             (id, view) -> view.changed(
-                                    Demand.of(picture, picture.vms().get(vm), ""), 1, 0)));
+                                    PlacementRequest.of(
+                                            clusterState, clusterState.vms().get(vm), ""),
+                                    1,
+                                    0)));
         }
         return new ArrayList<>(views.values());
     }
@@ -159,7 +165,7 @@ public record HostView(
     }
 
     /** Returns why the host cannot take the VM, as a phrase that follows its name; empty if it can. Ignores volumes. */
-    public Optional<String> obstacle(Demand demand) {
+    public Optional<String> obstacle(PlacementRequest demand) {
         if (!demand.host().isEmpty() && !demand.host().equals(name)) {
             return Optional.of("is excluded because the VM must run on " + demand.host());
         }
@@ -178,7 +184,7 @@ public record HostView(
     }
 
     /** Like {@link #obstacle}, but checks only the VM's placement rules and leftover disks. */
-    public Optional<String> forbidden(Demand demand) {
+    public Optional<String> forbidden(PlacementRequest demand) {
         if (lacks(demand.rules().require()) > 0) {
             return Optional.of("lacks the required labels " + demand.rules().require());
         }
@@ -227,17 +233,17 @@ public record HostView(
     }
 
     /** Returns this host with the VM added. */
-    HostView with(Demand demand) {
+    HostView with(PlacementRequest demand) {
         return changed(demand, 1, 1);
     }
 
     /** Returns this host with the VM removed. */
-    HostView without(Demand demand) {
+    HostView without(PlacementRequest demand) {
         return changed(demand, -1, -1);
     }
 
     /** @param placed the change in the number of VMs, which does not count a VM that is still on its way */
-    private HostView changed(Demand demand, int by, int placed) {
+    private HostView changed(PlacementRequest demand, int by, int placed) {
         Map<String, Integer> more = demand.group().isEmpty()
                 ? groups
                 : persistent(groups).plus(demand.group(), members(demand.group()) + by);

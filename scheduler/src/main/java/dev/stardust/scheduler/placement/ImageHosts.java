@@ -1,10 +1,10 @@
 package dev.stardust.scheduler.placement;
 
-import dev.stardust.vm.catalog.ImageEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.VmEntry;
-import dev.stardust.vm.catalog.VmIndex;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.ImageEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.VmEntry;
+import dev.stardust.vm.state.VmIndex;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
@@ -22,14 +22,14 @@ public final class ImageHosts {
     private static final long LEAST_BYTES = 1L << 30;
     private static final int MOST_HOSTS = 32;
 
-    private final Picture picture;
+    private final ClusterState clusterState;
     private final Map<String, Map<String, Double>> known = new HashMap<>();
 
-    public ImageHosts(Picture picture) {
-        this.picture = picture;
+    public ImageHosts(ClusterState clusterState) {
+        this.clusterState = clusterState;
     }
 
-    /** Returns the bonuses for {@link Demand#liking}. Small images get none, because they transfer quickly. */
+    /** Returns the bonuses for {@link PlacementRequest#liking}. Small images get none, because they transfer quickly. */
     public Map<String, Double> of(VmEntry vm) {
         return known.computeIfAbsent(VmIndex.imageOf(vm), this::holders);
     }
@@ -40,7 +40,7 @@ public final class ImageHosts {
     }
 
     private Optional<ImageEntry> image(String manifest) {
-        return picture.all(Kind.IMAGES).values().stream()
+        return clusterState.all(Kind.IMAGES).values().stream()
                 .filter(image -> image.manifest().equals(manifest))
                 .findFirst();
     }
@@ -49,7 +49,7 @@ public final class ImageHosts {
         long bytes = sizeBytes(manifest);
         return bytes < LEAST_BYTES
                 ? Map.of()
-                : picture.index().hostsWith(manifest).stream()
+                : clusterState.index().hostsWith(manifest).stream()
                         .limit(MOST_HOSTS)
                         .collect(Collectors.toMap(
                                 host -> host, host -> Math.min(MOST, SHARE_PER_GIB * bytes / LEAST_BYTES)));

@@ -1,12 +1,12 @@
 package dev.stardust.scheduler.placement;
 
+import dev.stardust.cluster.kv.Op;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.ring.Zones;
-import dev.stardust.vm.catalog.ClusterSetting;
-import dev.stardust.vm.catalog.HostState;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.state.ClusterSetting;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.HostState;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.IntSummaryStatistics;
@@ -51,19 +51,19 @@ public final class LossPlan {
     private LossPlan() {}
 
     /** Returns the losses that would strand VMs, the worst first. */
-    public static List<Shortfall> of(Picture picture, Scope scope) {
-        List<HostView> hosts = HostView.of(picture);
+    public static List<Shortfall> of(ClusterState state, Scope scope) {
+        List<HostView> hosts = HostView.of(state);
         return domains(hosts, scope).stream()
-                .map(lost -> shortfall(picture, hosts, lost, nameOf(lost.get(0), scope)))
+                .map(lost -> shortfall(state, hosts, lost, nameOf(lost.get(0), scope)))
                 .filter(shortfall -> !shortfall.vms().isEmpty())
                 .sorted(Comparator.comparingLong(shortfall -> -shortfall.mib()))
                 .toList();
     }
 
     /** Returns a host or zone whose loss would leave no majority of the voters alive, so that no VM could fail over. */
-    public static Optional<String> holdingMajority(Picture picture, Scope scope, List<String> voters) {
-        long alive = voters.stream().filter(picture.living()::contains).count();
-        return domains(HostView.of(picture), scope).stream()
+    public static Optional<String> holdingMajority(ClusterState state, Scope scope, List<String> voters) {
+        long alive = voters.stream().filter(state.living()::contains).count();
+        return domains(HostView.of(state), scope).stream()
                 .filter(lost -> alive
                                 - lost.stream()
                                         .filter(host -> voters.contains(host.id()) && host.state() == HostState.ALIVE)
@@ -87,30 +87,30 @@ public final class LossPlan {
         return zone == null ? "host " + host.name() : "zone " + zone;
     }
 
-    private static Shortfall shortfall(Picture picture, List<HostView> hosts, List<HostView> lost, String name) {
+    private static Shortfall shortfall(ClusterState state, List<HostView> hosts, List<HostView> lost, String name) {
         Set<String> ids = lost.stream().map(HostView::id).collect(Collectors.toSet());
         String first = lost.get(0).id();
-        List<Demand> demands = ids.stream()
-                .flatMap(host -> picture.index().vmsOn(host).stream())
+        List<PlacementRequest> demands = ids.stream()
+                .flatMap(host -> state.index().vmsOn(host).stream())
                 .sorted()
-                .map(picture.vms()::get)
-                .filter(picture::failsOver)
-                .map(vm -> Demand.of(picture, vm, vm.spec().needs()))
-                .sorted(Demand.placementOrder(first))
+                .map(state.vms()::get)
+                .filter(state::failsOver)
+                .map(vm -> PlacementRequest.of(state, vm, vm.spec().needs()))
+                .sorted(PlacementRequest.placementOrder(first))
                 .toList();
         List<HostView> others =
                 hosts.stream().filter(host -> !ids.contains(host.id())).toList();
-        List<Demand> stranded = demands.isEmpty() ? List.of() : refused(others, demands);
+        List<PlacementRequest> stranded = demands.isEmpty() ? List.of() : refused(others, demands);
         if (stranded.isEmpty() && lost.size() > 1) {
             stranded = crowdedOut(others, demands, first);
         }
         return new Shortfall(
                 name,
-                stranded.stream().map(Demand::vm).toList(),
+                stranded.stream().map(PlacementRequest::vm).toList(),
                 stranded.stream().mapToLong(vm -> vm.mibOn().applyAsInt(first)).sum());
     }
 
-    private static List<Demand> refused(List<HostView> hosts, List<Demand> demands) {
+    private static List<PlacementRequest> refused(List<HostView> hosts, List<PlacementRequest> demands) {
         return Placer.place(hosts, demands).stream()
                 .filter(Decision.Refused.class::isInstance)
                 .map(decision -> ((Decision.Refused) decision).demand())
@@ -121,7 +121,8 @@ public final class LossPlan {
      * Returns the VMs that may find no host if the others are placed first. The leases of a zone's hosts expire one by one,
      * so their VMs fail over in any order. A VM is safe if the others are too small or too few to fill all its hosts.
      */
-    private static List<Demand> crowdedOut(List<HostView> hosts, List<Demand> demands, String source) {
+    private static List<PlacementRequest> crowdedOut(
+            List<HostView> hosts, List<PlacementRequest> demands, String source) {
         IntSummaryStatistics all =
                 demands.stream().mapToInt(vm -> vm.mibOn().applyAsInt(source)).summaryStatistics();
         return demands.stream()
@@ -149,15 +150,15 @@ public final class LossPlan {
      *
      * @param what the action, such as "deploy web"
      */
-    public static void requireReserve(Picture picture, String what, Supplier<List<Op>> change) {
-        if (!ClusterSetting.RESERVE.isOn(picture)) {
+    public static void requireReserve(ClusterState state, String what, Supplier<List<Op>> change) {
+        if (!ClusterSetting.RESERVE.isOn(state)) {
             return;
         }
-        Scope scope = Scope.valueOf(ClusterSetting.RESERVE.in(picture).toUpperCase(Locale.ROOT));
-        List<Shortfall> after = of(picture.with(change.get()), scope);
+        Scope scope = Scope.valueOf(ClusterSetting.RESERVE.in(state).toUpperCase(Locale.ROOT));
+        List<Shortfall> after = of(state.with(change.get()), scope);
         Map<String, Long> before = after.isEmpty()
                 ? Map.of()
-                : of(picture, scope).stream().collect(Collectors.toMap(Shortfall::lost, Shortfall::mib));
+                : of(state, scope).stream().collect(Collectors.toMap(Shortfall::lost, Shortfall::mib));
         for (Shortfall shortfall : after) {
             if (shortfall.mib() > before.getOrDefault(shortfall.lost(), 0L)) {
                 throw new ClusterException(

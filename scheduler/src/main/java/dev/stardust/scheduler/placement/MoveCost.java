@@ -1,12 +1,12 @@
 package dev.stardust.scheduler.placement;
 
-import dev.stardust.vm.actor.LeftMemories;
-import dev.stardust.vm.catalog.ArrivalEntry;
-import dev.stardust.vm.catalog.ClusterSetting;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.VmEntry;
-import dev.stardust.vm.catalog.VmIndex;
+import dev.stardust.vm.host.service.MigrationCache;
+import dev.stardust.vm.state.ArrivalEntry;
+import dev.stardust.vm.state.ClusterSetting;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.VmEntry;
+import dev.stardust.vm.state.VmIndex;
 import java.util.Optional;
 import java.util.Set;
 import java.util.function.ToLongFunction;
@@ -26,22 +26,22 @@ public final class MoveCost {
      *
      * @param ownBytes the memory and disk data that the VM shares with no other
      */
-    public static ToLongFunction<String> of(Picture picture, VmEntry vm, long ownBytes, long nowMs) {
+    public static ToLongFunction<String> of(ClusterState state, VmEntry vm, long ownBytes, long nowMs) {
         String name = vm.spec().name();
-        Optional<String> previous = picture.find(Kind.ARRIVALS, name)
-                .filter(arrival -> arrival.epoch() == picture.placed(name).epoch()
+        Optional<String> previous = state.find(Kind.ARRIVALS, name)
+                .filter(arrival -> arrival.epoch() == state.placed(name).epoch()
                         && arrival.leftAtMs() != null
-                        && nowMs - arrival.leftAtMs() < LeftMemories.LIFE.toMillis())
+                        && nowMs - arrival.leftAtMs() < MigrationCache.LIFE.toMillis())
                 .map(ArrivalEntry::from);
         String image = VmIndex.imageOf(vm);
-        Set<String> withImage = picture.index().hostsWith(image);
+        Set<String> withImage = state.index().hostsWith(image);
         // Each host owns its share of the image's chunks anyway.
         double lacking = 1
                 - Math.min(
                         1,
-                        Double.parseDouble(ClusterSetting.COPIES.in(picture))
-                                / picture.hosts().size());
-        long imageBytes = (long) (Math.min(MAX_IMAGE_BYTES, new ImageHosts(picture).sizeBytes(image)) * lacking);
+                        Double.parseDouble(ClusterSetting.COPIES.in(state))
+                                / state.hosts().size());
+        long imageBytes = (long) (Math.min(MAX_IMAGE_BYTES, new ImageHosts(state).sizeBytes(image)) * lacking);
         return host -> previous.equals(Optional.of(host))
                 ? ownBytes / RETURN_DIVISOR
                 : ownBytes + (withImage.contains(host) ? 0 : imageBytes);

@@ -2,18 +2,18 @@ package dev.stardust.scheduler.placement;
 
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.vm.actor.VmState;
-import dev.stardust.vm.actor.VmView;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Mirrors;
-import dev.stardust.vm.catalog.MoveEntry;
-import dev.stardust.vm.catalog.OfflineMove;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
-import dev.stardust.vm.catalog.ReadOnlyCopy;
-import dev.stardust.vm.catalog.SaveRestrictions;
-import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.host.VmState;
+import dev.stardust.vm.host.VmView;
 import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.Mirrors;
+import dev.stardust.vm.state.MoveEntry;
+import dev.stardust.vm.state.OfflineMove;
+import dev.stardust.vm.state.Placement;
+import dev.stardust.vm.state.ReadOnlyCopy;
+import dev.stardust.vm.state.SaveRestrictions;
+import dev.stardust.vm.state.VmEntry;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
@@ -39,7 +39,12 @@ import java.util.stream.Stream;
  * @param demand what the target must offer to all of them
  */
 public record MovePlan(
-        Method method, List<String> vms, List<String> volumes, List<String> live, Set<String> restarts, Demand demand) {
+        Method method,
+        List<String> vms,
+        List<String> volumes,
+        List<String> live,
+        Set<String> restarts,
+        PlacementRequest demand) {
     /** The ways in which a VM can move. */
     public enum Method {
         LIVE,
@@ -60,78 +65,78 @@ public record MovePlan(
      * @param views the status of the VMs as their host reports it; a VM without one counts as running
      * @throws ClusterException with the obstacle
      */
-    public static MovePlan of(Picture picture, String vm, Map<String, VmView> views, Restart restart) {
-        return of(picture, HostView.of(picture), vm, views, member -> restart);
+    public static MovePlan of(ClusterState state, String vm, Map<String, VmView> views, Restart restart) {
+        return of(state, HostView.of(state), vm, views, member -> restart);
     }
 
     static MovePlan of(
-            Picture picture,
+            ClusterState state,
             List<HostView> hosts,
             String vm,
             Map<String, VmView> views,
             Function<String, Restart> restart) {
-        String source = picture.placed(vm).host();
-        List<String> everywhere = sharingVolumes(picture, vm);
+        String source = state.placed(vm).host();
+        List<String> everywhere = sharingVolumes(state, vm);
         List<String> group = everywhere.stream()
-                .filter(member -> picture.placed(member).host().equals(source))
+                .filter(member -> state.placed(member).host().equals(source))
                 .toList();
         List<String> running =
                 group.stream().filter(member -> !isStopped(views.get(member))).toList();
         List<String> live = running.stream()
                 .filter(member -> restart.apply(member) != Restart.ALWAYS
-                        && picture.whyNotLive(member).isEmpty())
+                        && state.whyNotLive(member).isEmpty())
                 .toList();
         Set<String> restarts = new TreeSet<>(running);
         live.forEach(restarts::remove);
 
         group.stream()
                 .filter(member -> !live.contains(member))
-                .forEach(member -> requireUnbound(picture, picture.vms().get(member), views.get(member)));
+                .forEach(member -> requireUnbound(state, state.vms().get(member), views.get(member)));
         for (String member : restarts) {
             if (restart.apply(member) == Restart.NEVER
-                    && !DrainPlan.movesByRestart(picture.vms().get(member))) {
+                    && !DrainPlan.movesByRestart(state.vms().get(member))) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
                         (member.equals(vm)
                                         ? ""
                                         : "VM " + vm + " must move with " + member + ", because they share volumes: ")
-                                + picture.whyNotLive(member).orElseThrow() + ". To restart "
+                                + state.whyNotLive(member).orElseThrow() + ". To restart "
                                 + String.join(", ", running)
                                 + " on the target, run 'stardust migrate " + vm
                                 + " --restart', or drain the host with --allow-restart");
             }
         }
-        Demand demand = together(
+        PlacementRequest demand = together(
                 hosts,
                 group.stream()
                         .map(member -> live.contains(member)
-                                ? demandToMigrate(picture, member, views.get(member))
-                                : demandToBoot(picture, member))
+                                ? demandToMigrate(state, member, views.get(member))
+                                : demandToBoot(state, member))
                         .toList());
         for (String member : group) {
             demand = demand.liking(
-                    FailoverPlan.portsTaken(picture, picture.vms().get(member).spec()));
+                    FailoverPlan.portsTaken(state, state.vms().get(member).spec()));
         }
         return new MovePlan(
                 live.isEmpty() ? Method.OFFLINE : Method.LIVE,
                 group,
-                volumesOf(picture, group),
+                volumesOf(state, group),
                 live,
                 restarts,
                 demand.bound(
-                        otherHost(picture, everywhere, source)
-                                .map(picture::hostName)
+                        otherHost(state, everywhere, source)
+                                .map(state::hostName)
                                 .orElse(""),
                         Set.of()));
     }
 
     /** Returns the host to which an unfinished move has taken some of these VMs or their volumes. */
-    private static Optional<String> otherHost(Picture picture, List<String> vms, String source) {
+    private static Optional<String> otherHost(ClusterState state, List<String> vms, String source) {
         return Stream.concat(
-                        volumesOf(picture, vms).stream()
-                                .flatMap(volume -> picture.find(Kind.VOLUMES, volume).stream())
+                        volumesOf(state, vms).stream()
+                                .flatMap(volume -> state.find(Kind.VOLUMES, volume).stream())
                                 .flatMap(volume -> Stream.of(volume.host(), volume.copyOn())),
-                        vms.stream().map(vm -> picture.placed(vm).host()))
+                        vms.stream().map(vm -> state.placed(vm).host()))
                 .filter(host -> host != null && !host.equals(source))
                 .findFirst();
     }
@@ -142,32 +147,32 @@ public record MovePlan(
     }
 
     /** Returns the next step, or empty if that is the live migration of {@link #next}. */
-    public Optional<OfflineMove> offlineStep(Picture picture, String target, String why) {
-        Predicate<String> missing = volume -> !OfflineMove.isOn(picture, volume, target);
+    public Optional<OfflineMove> offlineStep(ClusterState state, String target, String why) {
+        Predicate<String> missing = volume -> !OfflineMove.isOn(state, volume, target);
         if (live.isEmpty()) {
-            return Optional.of(OfflineMove.of(
-                    picture, vms, volumes.stream().filter(missing).toList(), target, why));
+            return Optional.of(
+                    OfflineMove.of(state, vms, volumes.stream().filter(missing).toList(), target, why));
         }
-        List<String> toCopy = picture.vms().get(next()).spec().extras().volumes().stream()
+        List<String> toCopy = state.vms().get(next()).spec().extras().volumes().stream()
                 .filter(VolumeMount::readOnly)
                 .map(VolumeMount::name)
                 .filter(missing)
                 .toList();
-        return toCopy.isEmpty() ? Optional.empty() : Optional.of(OfflineMove.copyOf(picture, toCopy, target, why));
+        return toCopy.isEmpty() ? Optional.empty() : Optional.of(OfflineMove.copyOf(state, toCopy, target, why));
     }
 
     /** Fails with REFUSED if the move could not finish on this host. The scheduler checks each step too. */
-    public void requireTarget(Picture picture, String target) {
-        if (!demand.host().isEmpty() && !demand.host().equals(picture.hostName(target))) {
+    public void requireTarget(ClusterState state, String target) {
+        if (!demand.host().isEmpty() && !demand.host().equals(state.hostName(target))) {
             throw refused(
                     vms.get(0),
                     "an unfinished move has taken its volumes, or VMs that share them, to " + demand.host()
                             + ". Run 'stardust migrate " + vms.get(0) + " --to " + demand.host() + "' first");
         }
         if (!live.isEmpty()) {
-            HostView host = HostView.find(HostView.of(picture), target);
+            HostView host = HostView.find(HostView.of(state), target);
             boolean severalSteps =
-                    vms.size() > 1 || offlineStep(picture, target, null).isPresent();
+                    vms.size() > 1 || offlineStep(state, target, null).isPresent();
             requireNoObstacle(
                     host,
                     severalSteps ? host.obstacle(demand) : demand.unfitOn().apply(target));
@@ -183,38 +188,38 @@ public record MovePlan(
     }
 
     /** Fails with CONFLICT while a volume, or one of its VMs, is moving. */
-    public static void requireNotMoving(Picture picture, String volume) {
-        if (picture.isRelocating(MoveEntry.nameOfVolume(volume))
-                || picture.usersOf(volume).stream()
-                        .anyMatch(vm -> picture.goingTo(vm).isPresent())) {
+    public static void requireNotMoving(ClusterState state, String volume) {
+        if (state.isRelocating(MoveEntry.nameOfVolume(volume))
+                || state.usersOf(volume).stream()
+                        .anyMatch(vm -> state.goingTo(vm).isPresent())) {
             throw new ClusterException(
                     ErrorCode.CONFLICT, "volume " + volume + " is already being moved: wait for that move to finish");
         }
     }
 
     /** Returns the reservation of a volume that is being copied for a VM's migration, if there is one. */
-    public static Optional<String> copyInProgress(Picture picture, String vm) {
-        return volumesOf(picture, List.of(vm)).stream()
+    public static Optional<String> copyInProgress(ClusterState state, String vm) {
+        return volumesOf(state, List.of(vm)).stream()
                 .map(MoveEntry::nameOfVolume)
-                .filter(picture::isRelocating)
+                .filter(state::isRelocating)
                 .findFirst();
     }
 
     /** Returns the target of a VM that is moving, or whose volumes are being copied for its migration. */
-    public static Optional<String> movingTo(Picture picture, String vm) {
-        return picture.goingTo(vm).or(() -> copyInProgress(picture, vm).flatMap(picture::goingTo));
+    public static Optional<String> movingTo(ClusterState state, String vm) {
+        return state.goingTo(vm).or(() -> copyInProgress(state, vm).flatMap(state::goingTo));
     }
 
     /** Whether a VM cannot move with one live migration alone. */
-    public static boolean takesSteps(Picture picture, String vm) {
-        return picture.vms().get(vm).spec().extras().volumes().stream()
+    public static boolean takesSteps(ClusterState state, String vm) {
+        return state.vms().get(vm).spec().extras().volumes().stream()
                 .anyMatch(volume ->
-                        volume.readOnly() || picture.usersOf(volume.name()).size() > 1);
+                        volume.readOnly() || state.usersOf(volume.name()).size() > 1);
     }
 
-    private static void requireUnbound(Picture picture, VmEntry vm, VmView view) {
+    private static void requireUnbound(ClusterState state, VmEntry vm, VmView view) {
         String name = vm.spec().name();
-        SaveRestrictions.requireNoFolders(vm.spec());
+        SaveRestrictions.requireNoDirectories(vm.spec());
         if (vm.passing() != null) {
             throw refused(name, "it was started with --rm, so a restart would remove it");
         }
@@ -227,15 +232,15 @@ public record MovePlan(
                     "it is " + view.state() + ", and must shut down for the move. Run 'stardust stop " + name
                             + "' first");
         }
-        vm.spec().extras().volumes().forEach(mount -> requireFilled(picture, mount.name()));
+        vm.spec().extras().volumes().forEach(mount -> requireFilled(state, mount.name()));
     }
 
     private static ClusterException refused(String vm, String why) {
         return new ClusterException(ErrorCode.REFUSED, "cannot move VM " + vm + ": " + why);
     }
 
-    private static void requireFilled(Picture picture, String volume) {
-        if (picture.require(Kind.VOLUMES, "volume", volume).unfilled() != null) {
+    private static void requireFilled(ClusterState state, String volume) {
+        if (state.require(Kind.VOLUMES, "volume", volume).unfilled() != null) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
                     "cannot move volume " + volume + ": its data has not been copied yet. If the copy was interrupted,"
@@ -248,58 +253,58 @@ public record MovePlan(
     }
 
     /** Returns the VM, and all VMs that are connected to it through shared volumes. */
-    public static List<String> sharingVolumes(Picture picture, String vm) {
+    public static List<String> sharingVolumes(ClusterState state, String vm) {
         List<String> group = new ArrayList<>(List.of(vm));
         Set<String> seen = new HashSet<>();
         for (int i = 0; i < group.size(); i++) {
-            volumesOf(picture, List.of(group.get(i))).stream()
+            volumesOf(state, List.of(group.get(i))).stream()
                     .filter(seen::add)
-                    .flatMap(volume -> picture.usersOf(volume).stream())
+                    .flatMap(volume -> state.usersOf(volume).stream())
                     .filter(user -> !group.contains(user))
                     .forEach(group::add);
         }
         return List.copyOf(group);
     }
 
-    private static List<String> volumesOf(Picture picture, List<String> vms) {
+    private static List<String> volumesOf(ClusterState state, List<String> vms) {
         return vms.stream()
-                .flatMap(vm -> picture.vms().get(vm).spec().extras().volumes().stream())
+                .flatMap(vm -> state.vms().get(vm).spec().extras().volumes().stream())
                 .map(VolumeMount::name)
                 .distinct()
                 .toList();
     }
 
     /** Returns one demand for VMs that boot on the same target. */
-    public static Demand demandOf(Picture picture, List<HostView> hosts, List<String> vms) {
-        return together(hosts, vms.stream().map(vm -> demandToBoot(picture, vm)).toList());
+    public static PlacementRequest demandOf(ClusterState state, List<HostView> hosts, List<String> vms) {
+        return together(hosts, vms.stream().map(vm -> demandToBoot(state, vm)).toList());
     }
 
     /** Returns one demand for running VMs that may leave their host together. They count in no spread group. */
-    public static Demand leavingTogether(List<HostView> hosts, List<Demand> each) {
+    public static PlacementRequest leavingTogether(List<HostView> hosts, List<PlacementRequest> each) {
         return each.size() == 1 ? each.get(0) : together(hosts, each, "");
     }
 
-    private static Demand demandToMigrate(Picture picture, String vm, VmView view) {
-        Demand demand = Demand.of(picture, picture.vms().get(vm), "");
-        return view == null ? demand : demand.migrating(picture, view);
+    private static PlacementRequest demandToMigrate(ClusterState state, String vm, VmView view) {
+        PlacementRequest demand = PlacementRequest.of(state, state.vms().get(vm), "");
+        return view == null ? demand : demand.migrating(state, view);
     }
 
-    private static Demand demandToBoot(Picture picture, String vm) {
-        VmEntry entry = picture.vms().get(vm);
-        return Demand.of(picture, entry, entry.spec().needs());
+    private static PlacementRequest demandToBoot(ClusterState state, String vm) {
+        VmEntry entry = state.vms().get(vm);
+        return PlacementRequest.of(state, entry, entry.spec().needs());
     }
 
     /** The preferences are those of the first. */
-    private static Demand together(List<HostView> hosts, List<Demand> each) {
+    private static PlacementRequest together(List<HostView> hosts, List<PlacementRequest> each) {
         return each.size() == 1
                 ? each.get(0)
                 : together(hosts, each, each.get(0).group());
     }
 
-    private static Demand together(List<HostView> hosts, List<Demand> each, String group) {
-        Demand first = each.get(0);
+    private static PlacementRequest together(List<HostView> hosts, List<PlacementRequest> each, String group) {
+        PlacementRequest first = each.get(0);
         Map<String, HostView> byId = hosts.stream().collect(Collectors.toMap(HostView::id, host -> host));
-        return new Demand(
+        return new PlacementRequest(
                 first.vm(),
                 host -> each.stream()
                         .mapToInt(vm -> vm.mibOn().applyAsInt(host))
@@ -314,13 +319,13 @@ public record MovePlan(
                 host -> each.stream()
                         .flatMap(vm -> byId.get(host).obstacle(vm).map(why -> why + ", for VM " + vm.vm()).stream())
                         .findFirst(),
-                each.stream().map(Demand::cpus).reduce(CpuNeed.NONE, CpuNeed::plus));
+                each.stream().map(PlacementRequest::cpus).reduce(CpuNeed.NONE, CpuNeed::plus));
     }
 
     /** Returns the id of the best host other than the VM's own. Fails with REFUSED if no host fits. */
-    public String chooseTarget(Picture picture) {
-        String source = picture.placed(vms.get(0)).host();
-        List<HostView> others = HostView.of(picture).stream()
+    public String chooseTarget(ClusterState state) {
+        String source = state.placed(vms.get(0)).host();
+        List<HostView> others = HostView.of(state).stream()
                 .filter(host -> !host.id().equals(source))
                 .toList();
         if (others.isEmpty()) {
@@ -334,10 +339,10 @@ public record MovePlan(
     }
 
     /** Fails unless a volume can move on its own: no VM uses it, or it returns to the host of all its VMs. */
-    public static void requireMovableVolume(Picture picture, String volume) {
-        requireFilled(picture, volume);
-        List<String> users = picture.usersOf(volume);
-        if (!users.isEmpty() && hostAwaiting(picture, volume).isEmpty()) {
+    public static void requireMovableVolume(ClusterState state, String volume) {
+        requireFilled(state, volume);
+        List<String> users = state.usersOf(volume);
+        if (!users.isEmpty() && hostAwaiting(state, volume).isEmpty()) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
                     "cannot move volume " + volume + " on its own: it is attached to " + String.join(", ", users)
@@ -346,35 +351,34 @@ public record MovePlan(
     }
 
     /** Returns the host of all VMs of a volume, if an unfinished move has taken the volume away from that host. */
-    private static Optional<String> hostAwaiting(Picture picture, String volume) {
-        List<String> users = picture.usersOf(volume);
+    private static Optional<String> hostAwaiting(ClusterState state, String volume) {
+        List<String> users = state.usersOf(volume);
         return users.stream()
                 .findFirst()
-                .flatMap(vm -> picture.find(Kind.PLACEMENTS, vm))
+                .flatMap(vm -> state.find(Kind.PLACEMENTS, vm))
                 .map(Placement::host)
-                .filter(host -> !OfflineMove.isOn(picture, volume, host)
-                        && ReadOnlyCopy.usersOn(picture, volume, host).equals(users));
+                .filter(host -> !OfflineMove.isOn(state, volume, host)
+                        && ReadOnlyCopy.usersOn(state, volume, host).equals(users));
     }
 
     /** Fails with CONFLICT if the VMs of a volume wait for it on a host other than the target. */
-    public static void requireTargetOfVolume(Picture picture, String volume, String target) {
-        Optional<String> required = hostAwaiting(picture, volume)
-                .filter(host -> !host.equals(target))
-                .map(picture::hostName);
+    public static void requireTargetOfVolume(ClusterState state, String volume, String target) {
+        Optional<String> required =
+                hostAwaiting(state, volume).filter(host -> !host.equals(target)).map(state::hostName);
         if (required.isPresent()) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
-                    "cannot move volume " + volume + " to " + picture.hostName(target) + ": its VMs are on "
+                    "cannot move volume " + volume + " to " + state.hostName(target) + ": its VMs are on "
                             + required.get() + ". Run 'stardust volume move " + volume + " --to " + required.get()
                             + "'");
         }
     }
 
     /** Like {@link #targetsOfVolume(List, String)}, but a volume that has VMs can only move to their host. */
-    public static List<String> targetsOfVolume(Picture picture, List<HostView> hosts, String volume) {
-        Optional<HostView> required = hostAwaiting(picture, volume).map(host -> HostView.find(hosts, host));
+    public static List<String> targetsOfVolume(ClusterState state, List<HostView> hosts, String volume) {
+        Optional<HostView> required = hostAwaiting(state, volume).map(host -> HostView.find(hosts, host));
         if (required.isEmpty()) {
-            List<String> standbys = Mirrors.survivors(picture, volume);
+            List<String> standbys = Mirrors.survivors(state, volume);
             return targetsOfVolume(hosts, volume).stream()
                     .sorted(Comparator.comparing(host -> !standbys.contains(host)))
                     .toList();

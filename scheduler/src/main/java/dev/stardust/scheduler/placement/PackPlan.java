@@ -58,7 +58,8 @@ final class PackPlan {
         HostView left = source;
         ZoneCounts after = zones;
         for (RebalancePlan.Candidate vm : vms.stream()
-                .sorted(Comparator.comparing(RebalancePlan.Candidate::demand, Demand.placementOrder(source.id())))
+                .sorted(Comparator.comparing(
+                        RebalancePlan.Candidate::demand, PlacementRequest.placementOrder(source.id())))
                 .toList()) {
             HostView from = left;
             ZoneCounts before = after;

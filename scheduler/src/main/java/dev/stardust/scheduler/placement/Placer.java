@@ -58,7 +58,7 @@ public final class Placer {
      *
      * @return a decision for each demand, in order
      */
-    public static List<Decision> place(List<HostView> hosts, List<Demand> demands) {
+    public static List<Decision> place(List<HostView> hosts, List<PlacementRequest> demands) {
         Placer placer = new Placer(hosts);
         List<Decision> decisions = new ArrayList<>();
         demands.forEach(demand -> decisions.add(placer.place(demand)));
@@ -66,9 +66,9 @@ public final class Placer {
     }
 
     /** Places one VM and reserves its memory. */
-    public Decision place(Demand asked) {
+    public Decision place(PlacementRequest asked) {
         String beside = hostOfVm.get(asked.rules().with());
-        Demand demand = beside == null ? asked : asked.liking(Map.of(beside, Demand.BESIDE));
+        PlacementRequest demand = beside == null ? asked : asked.liking(Map.of(beside, PlacementRequest.BESIDE));
         HostView best =
                 fitting(demand).stream().min(BEST_FIRST).map(Candidate::host).orElse(null);
         if (best == null) {
@@ -86,7 +86,7 @@ public final class Placer {
         return new Decision.Placed(asked, best.id());
     }
 
-    private List<Candidate> fitting(Demand demand) {
+    private List<Candidate> fitting(PlacementRequest demand) {
         String only = demand.host().isEmpty()
                 ? demand.volumes().stream()
                         .flatMap(volume -> hostOf(volume).stream())
@@ -113,7 +113,7 @@ public final class Placer {
         return fitting;
     }
 
-    private Candidate rate(HostView host, Demand demand) {
+    private Candidate rate(HostView host, PlacementRequest demand) {
         return new Candidate(
                 host,
                 !demand.resumesOn().test(host.id()),
@@ -131,7 +131,7 @@ public final class Placer {
     }
 
     /** Returns why a host cannot take the VM; empty if it can. */
-    public Optional<String> obstacle(HostView host, Demand demand) {
+    public Optional<String> obstacle(HostView host, PlacementRequest demand) {
         for (String volume : new TreeSet<>(demand.volumes())) {
             String has = hostOf(volume).orElse(null);
             if (has != null && !has.equals(host.id())) {
@@ -143,7 +143,7 @@ public final class Placer {
     }
 
     /** Returns the host's score: the fraction of its memory that stays free, plus its bonus, less 1 if its CPUs are overloaded. */
-    private static double freeShareAfter(HostView host, Demand demand) {
+    private static double freeShareAfter(HostView host, PlacementRequest demand) {
         return (host.freeMib() - demand.mibOn().applyAsInt(host.id())) / (double) host.memoryMib()
                 + demand.liking().getOrDefault(host.id(), 0.0)
                 - (host.cpus().isOverloaded() ? 1 : 0);

@@ -44,14 +44,19 @@ public final class RebalancePlan {
      * @param size the number of VMs that move together, because they share volumes
      */
     public record Candidate(
-            Demand demand, String host, long bytes, boolean movedRecently, ToLongFunction<String> bytesTo, int size) {
+            PlacementRequest demand,
+            String host,
+            long bytes,
+            boolean movedRecently,
+            ToLongFunction<String> bytesTo,
+            int size) {
 
         long bytesTo(HostView target) {
             return bytesTo.applyAsLong(target.id());
         }
 
         /** Creates a VM that may also move for load. */
-        public Candidate(Demand demand, String host, long bytes) {
+        public Candidate(PlacementRequest demand, String host, long bytes) {
             this(demand, host, bytes, false, any -> bytes, 1);
         }
     }
@@ -123,7 +128,7 @@ public final class RebalancePlan {
 
     private Optional<String> whyBlocked(Candidate vm, Map<String, HostView> open) {
         HostView from = open.get(vm.host());
-        Demand demand = vm.demand();
+        PlacementRequest demand = vm.demand();
         if (from == null || meetsRules(demand, from)) {
             return Optional.empty();
         }
@@ -152,7 +157,7 @@ public final class RebalancePlan {
         return open;
     }
 
-    private void apply(Map<String, HostView> open, Demand demand, HostView from, HostView to) {
+    private void apply(Map<String, HostView> open, PlacementRequest demand, HostView from, HostView to) {
         zones = zones.moved(demand.group(), from, to);
         open.put(from.id(), from.without(demand));
         open.put(to.id(), to.with(demand));
@@ -180,7 +185,7 @@ public final class RebalancePlan {
             if (best == null) {
                 break;
             }
-            Demand demand = best.vm().demand();
+            PlacementRequest demand = best.vm().demand();
             steps.add(new Step(
                     demand.vm(), best.from().id(), best.to().id(), best.vm().bytesTo(best.to()), why(best)));
             apply(open, demand, best.from(), best.to());
@@ -200,14 +205,14 @@ public final class RebalancePlan {
         return host.cpus().isOverloaded() || (packs && host.load() <= PackPlan.LIGHT);
     }
 
-    private boolean meetsRules(Demand demand, HostView host) {
+    private boolean meetsRules(PlacementRequest demand, HostView host) {
         return host.lacks(demand.rules().require()) + host.lacks(demand.rules().prefer()) == 0
                 && host.members(demand.group()) <= 1
                 && zones.beside(host, demand.group()) <= 1;
     }
 
     private Stream<Offer> offers(Candidate vm, HostView from, List<HostView> emptiestFirst) {
-        Demand demand = vm.demand();
+        PlacementRequest demand = vm.demand();
         boolean content = meetsRules(demand, from);
         return emptiestFirst.stream()
                 .takeWhile(to -> !content || from.load() - to.load() >= GAP)
@@ -217,7 +222,7 @@ public final class RebalancePlan {
     }
 
     private Optional<Offer> offer(Candidate vm, HostView from, HostView to) {
-        Demand demand = vm.demand();
+        PlacementRequest demand = vm.demand();
         double gain = loadCost(from, 0)
                 + loadCost(to, 0)
                 - loadCost(from, -demand.mibOn().applyAsInt(from.id()))
@@ -259,7 +264,7 @@ public final class RebalancePlan {
 
     /** Returns whether a move harms no placement rule, and leaves the target's CPUs enough capacity. */
     static boolean mayMoveForLoad(Candidate vm, HostView from, HostView to, ZoneCounts zones, boolean forCpu) {
-        Demand demand = vm.demand();
+        PlacementRequest demand = vm.demand();
         return !vm.movedRecently()
                 && !to.id().equals(from.id())
                 && to.cpus().hasCapacity(demand.cpus(), from.cpus(), forCpu)

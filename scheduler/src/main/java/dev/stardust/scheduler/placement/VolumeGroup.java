@@ -1,15 +1,15 @@
 package dev.stardust.scheduler.placement;
 
 import dev.stardust.scheduler.placement.FailoverPlan.Step;
-import dev.stardust.vm.catalog.DiskReplicas;
-import dev.stardust.vm.catalog.HostEntry;
-import dev.stardust.vm.catalog.Mirrors;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.Revision;
-import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Startup;
 import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.DiskReplicas;
+import dev.stardust.vm.state.HostEntry;
+import dev.stardust.vm.state.Mirrors;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.Revision;
+import dev.stardust.vm.state.VmEntry;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -26,50 +26,49 @@ public final class VolumeGroup {
     private VolumeGroup() {}
 
     /** Whether a VM only follows its volumes to another host: it is a job that the next deploy runs, or no longer in its file. */
-    public static boolean staysStopped(Picture picture, String name) {
-        VmEntry vm = picture.vms().get(name);
-        if (vm == null || vm.deployment().isEmpty() || usedByOthers(picture, vm).isEmpty()) {
+    public static boolean staysStopped(ClusterState state, String name) {
+        VmEntry vm = state.vms().get(name);
+        if (vm == null || vm.deployment().isEmpty() || usedByOthers(state, vm).isEmpty()) {
             return false;
         }
-        Map.Entry<Integer, Revision> last =
-                Revision.all(picture, vm.deployment()).lastEntry();
+        Map.Entry<Integer, Revision> last = Revision.all(state, vm.deployment()).lastEntry();
         return (vm.ruled().has(Startup.Role.JOB) && vm.ruled().schedule() == null)
                 || (last != null && !last.getValue().vmNames().test(name));
     }
 
     /** Returns one of the VM's volumes that another VM mounts too. */
-    static Optional<String> usedByOthers(Picture picture, VmEntry vm) {
+    static Optional<String> usedByOthers(ClusterState state, VmEntry vm) {
         return vm.spec().extras().volumes().stream()
                 .map(VolumeMount::name)
-                .filter(volume -> picture.usersOf(volume).size() > 1)
+                .filter(volume -> state.usersOf(volume).size() > 1)
                 .findFirst();
     }
 
     /** Returns why the other users of a VM's volumes keep it from failing over. */
-    public static Optional<String> obstacle(Picture picture, VmEntry vm) {
+    public static Optional<String> obstacle(ClusterState state, VmEntry vm) {
         String name = vm.spec().name();
-        return usedByOthers(picture, vm).flatMap(volume -> {
-            List<String> group = MovePlan.sharingVolumes(picture, name);
+        return usedByOthers(state, vm).flatMap(volume -> {
+            List<String> group = MovePlan.sharingVolumes(state, name);
             // A node of 0.4 would run the VMs that must stay stopped.
-            if (!picture.allHaveLevel(HostEntry.SAFE_DEFAULTS_LEVEL)
+            if (!state.allHaveLevel(HostEntry.SAFE_DEFAULTS_LEVEL)
                     || group.size() > MAX_VMS
-                    || staysStopped(picture, name)
-                    || !group.stream().allMatch(other -> isBeside(picture, vm, other))) {
+                    || staysStopped(state, name)
+                    || !group.stream().allMatch(other -> isBeside(state, vm, other))) {
                 return Optional.of("other VMs also use its volume " + volume);
             }
             return group.stream()
                     .skip(1)
-                    .flatMap(other -> tie(picture, other).map(why -> mustFailOverWith(other, why)).stream())
+                    .flatMap(other -> tie(state, other).map(why -> mustFailOverWith(other, why)).stream())
                     .findFirst();
         });
     }
 
-    private static boolean isBeside(Picture picture, VmEntry vm, String other) {
+    private static boolean isBeside(ClusterState state, VmEntry vm, String other) {
         return !vm.deployment().isEmpty()
-                && picture.vms().get(other).deployment().equals(vm.deployment())
-                && picture.placed(other)
+                && state.vms().get(other).deployment().equals(vm.deployment())
+                && state.placed(other)
                         .host()
-                        .equals(picture.placed(vm.spec().name()).host());
+                        .equals(state.placed(vm.spec().name()).host());
     }
 
     private static String mustFailOverWith(String other, String why) {
@@ -91,24 +90,24 @@ public final class VolumeGroup {
     }
 
     /** Returns what keeps a member of the group on its host. */
-    private static Optional<String> tie(Picture picture, String name) {
-        VmEntry vm = Mirrors.withMirroredMounts(picture, picture.vms().get(name));
-        if (!staysStopped(picture, name)) {
+    private static Optional<String> tie(ClusterState state, String name) {
+        VmEntry vm = Mirrors.withMirroredMounts(state, state.vms().get(name));
+        if (!staysStopped(state, name)) {
             return vm.boundBy();
         }
         ResolvedSpec spec = vm.spec();
-        String host = picture.placed(name).host();
+        String host = state.placed(name).host();
         Optional<String> fixed = whyCannotFollow(vm);
         if (fixed.isPresent()) {
             return fixed;
         }
-        if (picture.goingTo(name).isPresent()) {
+        if (state.goingTo(name).isPresent()) {
             return Optional.of("its move must be cancelled first");
         }
         return Stream.concat(
                         DiskReplicas.disksOf(spec).stream().map(disk -> DiskReplicas.name(spec, disk)),
                         spec.extras().volumes().stream().map(VolumeMount::name))
-                .filter(data -> !Mirrors.existsWithout(picture, data, host))
+                .filter(data -> !Mirrors.existsWithout(state, data, host))
                 .findFirst()
                 .map(data -> (DiskReplicas.parse(data).isPresent() ? "its disk" : "its volume " + data)
                         + " has no copy in sync on another living host");
@@ -120,29 +119,29 @@ public final class VolumeGroup {
      * @param ready the steps of the VMs that can fail over now, which have no target yet
      */
     static List<Step> placed(
-            Picture picture, List<String> group, Map<String, Step> ready, List<HostView> hosts, Placer placer) {
+            ClusterState state, List<String> group, Map<String, Step> ready, List<HostView> hosts, Placer placer) {
         Optional<String> missing = group.stream()
-                .filter(vm -> !ready.containsKey(vm) && !staysStopped(picture, vm))
+                .filter(vm -> !ready.containsKey(vm) && !staysStopped(state, vm))
                 .findFirst();
         if (missing.isPresent()) {
             return waiting(
                     group, ready, mustFailOverWith(missing.get(), "see 'stardust explain " + missing.get() + "'"));
         }
-        Decision decision = placer.place(MovePlan.demandOf(picture, hosts, group));
+        Decision decision = placer.place(MovePlan.demandOf(state, hosts, group));
         if (!(decision instanceof Decision.Placed placed)) {
             return waiting(group, ready, ((Decision.Refused) decision).message());
         }
         return group.stream()
-                .map(vm -> ready.containsKey(vm) ? ready.get(vm) : following(picture, vm, group.get(0)))
+                .map(vm -> ready.containsKey(vm) ? ready.get(vm) : following(state, vm, group.get(0)))
                 .map(step -> new Step(step.vm(), step.from(), placed.hostId(), step.entry(), step.words()))
                 .toList();
     }
 
-    private static Step following(Picture picture, String vm, String first) {
-        VmEntry entry = Mirrors.withMirroredMounts(picture, picture.vms().get(vm));
+    private static Step following(ClusterState state, String vm, String first) {
+        VmEntry entry = Mirrors.withMirroredMounts(state, state.vms().get(vm));
         return new Step(
                 vm,
-                picture.placed(vm),
+                state.placed(vm),
                 "",
                 FailoverPlan.restarted(entry),
                 "it has followed its volumes in the failover of " + first);

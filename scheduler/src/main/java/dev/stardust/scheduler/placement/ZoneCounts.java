@@ -1,7 +1,7 @@
 package dev.stardust.scheduler.placement;
 
 import dev.stardust.cluster.ring.Zones;
-import dev.stardust.vm.catalog.HostState;
+import dev.stardust.vm.state.HostState;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;

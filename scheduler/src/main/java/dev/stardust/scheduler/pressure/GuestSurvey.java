@@ -1,19 +1,19 @@
 package dev.stardust.scheduler.pressure;
 
-import dev.stardust.vm.actor.PressureRequest;
-import dev.stardust.vm.actor.ReasonCode;
-import dev.stardust.vm.actor.SleepRequest;
-import dev.stardust.vm.actor.VmState;
-import dev.stardust.vm.actor.VmView;
-import dev.stardust.vm.catalog.ClusterSetting;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.SaveRestrictions;
-import dev.stardust.vm.driver.Capability;
+import dev.stardust.vm.host.PressureRequest;
+import dev.stardust.vm.host.ReasonCode;
+import dev.stardust.vm.host.SleepRequest;
+import dev.stardust.vm.host.VmState;
+import dev.stardust.vm.host.VmView;
 import dev.stardust.vm.memory.MemoryMeter;
 import dev.stardust.vm.memory.VmMemory;
 import dev.stardust.vm.spec.Hardware;
+import dev.stardust.vm.spec.driver.Capability;
+import dev.stardust.vm.state.ClusterSetting;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.SaveRestrictions;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
@@ -52,8 +52,8 @@ final class GuestSurvey {
         }
     }
 
-    List<Guest> guests(Picture picture, MemoryMeter.Sample sample) {
-        boolean moves = picture.living().size() > 1 && ClusterSetting.REBALANCE.isOn(picture);
+    List<Guest> guests(ClusterState clusterState, MemoryMeter.Sample sample) {
+        boolean moves = clusterState.living().size() > 1 && ClusterSetting.REBALANCE.isOn(clusterState);
         List<Guest> guests = new ArrayList<>();
         // A busy host actor must not delay the throttle, so its previous response may have to do.
         CompletableFuture<Void> surveyed = host.ask(PressureRequest.Survey::new).thenAccept(now -> vms = now);
@@ -63,13 +63,14 @@ final class GuestSurvey {
         for (PressureRequest.Vm vm : vms) {
             String name = vm.view().name();
             VmMemory memory = sample.vms().get(name);
-            state(vm.view(), picture)
+            state(vm.view(), clusterState)
                     .ifPresent(state -> guests.add(new Guest(
                             name,
                             state,
                             vm.view().sinceMs(),
                             memory == null ? 0 : memory.privateBytes(),
-                            picture.find(Kind.VMS, name)
+                            clusterState
+                                    .find(Kind.VMS, name)
                                     .map(entry -> entry.ruled().priority())
                                     .orElse(0),
                             possible(vm.spec(), moves))));
@@ -77,10 +78,10 @@ final class GuestSurvey {
         return guests;
     }
 
-    private Optional<Guest.State> state(VmView view, Picture picture) {
+    private Optional<Guest.State> state(VmView view, ClusterState clusterState) {
         if (view.in(VmState.RUNNING, VmState.OUTGOING)) {
-            boolean leaves =
-                    view.in(VmState.OUTGOING) || picture.goingTo(view.name()).isPresent();
+            boolean leaves = view.in(VmState.OUTGOING)
+                    || clusterState.goingTo(view.name()).isPresent();
             return Optional.of(leaves ? Guest.State.MIGRATING : Guest.State.RUNNING);
         }
         boolean waits = view.reasonCode() == ReasonCode.WAITING_FOR_MEMORY;

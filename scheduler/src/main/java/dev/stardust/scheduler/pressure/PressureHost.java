@@ -1,11 +1,11 @@
 package dev.stardust.scheduler.pressure;
 
 import dev.stardust.cluster.event.EventLog;
-import dev.stardust.scheduler.actor.Leader;
-import dev.stardust.vm.actor.HostActor;
-import dev.stardust.vm.actor.HostDesk;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.worker.Workers;
+import dev.stardust.scheduler.actor.SchedulerClient;
+import dev.stardust.vm.host.HostActor;
+import dev.stardust.vm.host.HostClient;
+import dev.stardust.vm.state.StateCache;
+import dev.stardust.vm.worker.client.Workers;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
@@ -18,10 +18,10 @@ import java.util.function.Function;
  */
 public record PressureHost(
         String id,
-        Catalog catalog,
-        HostDesk desk,
+        StateCache stateCache,
+        HostClient desk,
         Consumer<HostActor.Command> actor,
-        Leader leader,
+        SchedulerClient leader,
         Workers workers,
         EventLog events,
         Caches caches) {

@@ -4,10 +4,10 @@ import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.scheduler.placement.Overcommit;
-import dev.stardust.vm.catalog.Picture;
 import dev.stardust.vm.memory.Admission;
 import dev.stardust.vm.memory.MemoryMeter;
 import dev.stardust.vm.memory.SystemMemory;
+import dev.stardust.vm.state.ClusterState;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -67,19 +67,19 @@ public final class PressureMonitor implements AutoCloseable {
 
     /** Returns the time until the next look. */
     private long poll() throws IOException {
-        Picture picture = host.catalog().now();
+        ClusterState state = host.stateCache().now();
         List<Limit> limits = kernelLimits();
-        boolean overbooked = Overcommit.isOverbooked(picture, host.id());
+        boolean overbooked = Overcommit.isOverbooked(state, host.id());
         MemoryMeter.Sample sample = MemoryMeter.Sample.NONE;
         if (overbooked || Limit.above(limits, WATCH_MARGINS) < 0) {
-            sample = measure(picture);
+            sample = measure(state);
             limits = kernelLimits();
             survey.sampleIdleTimes(nowMs(), !shortage.isEmpty());
         }
         long untilCritical = Limit.above(limits, Limit.CRITICAL);
-        if (overbooked || Overcommit.appliesTo(picture, host.id())) {
+        if (overbooked || Overcommit.appliesTo(state, host.id())) {
             Limit node = Limit.ofNode(
-                    (long) picture.hosts().get(host.id()).memoryMib() << 20,
+                    (long) state.hosts().get(host.id()).memoryMib() << 20,
                     sample.usedBytes() + host.caches().bytes());
             // The next deploy may overbook the host at any time.
             untilCritical = Math.min(untilCritical, node.above(Limit.CRITICAL));
@@ -87,7 +87,7 @@ public final class PressureMonitor implements AutoCloseable {
                 limits = Stream.concat(limits.stream(), Stream.of(node)).toList();
             }
         }
-        List<PressureCore.Step> steps = core.update(nowMs(), limits, survey.guests(picture, sample));
+        List<PressureCore.Step> steps = core.update(nowMs(), limits, survey.guests(state, sample));
         admission.setAvailable(core.availableBytes());
         announce(core.shortage());
         steps.forEach(this::perform);
@@ -99,7 +99,7 @@ public final class PressureMonitor implements AutoCloseable {
     }
 
     /** A measurement can take seconds while many guests grow, so the kernel's limits are watched meanwhile. */
-    private MemoryMeter.Sample measure(Picture picture) throws IOException {
+    private MemoryMeter.Sample measure(ClusterState state) throws IOException {
         CompletableFuture<MemoryMeter.Sample> measured = CompletableFuture.supplyAsync(
                 meter::measure, Background.shared().executor("memory-meter"));
         while (measured.copy()
@@ -109,7 +109,7 @@ public final class PressureMonitor implements AutoCloseable {
             List<Limit> limits = kernelLimits();
             if (Limit.above(limits, Limit.CRITICAL) < 0 && !lane.isShutdown()) {
                 admission.setAvailable(-1);
-                core.pauseUnmeasured(limits, survey.guests(picture, MemoryMeter.Sample.NONE))
+                core.pauseUnmeasured(limits, survey.guests(state, MemoryMeter.Sample.NONE))
                         .forEach(this::perform);
             }
         }

@@ -4,14 +4,14 @@ import dev.stardust.cluster.membership.Hosts;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.scheduler.actor.Balance;
 import dev.stardust.scheduler.move.MoveStep;
-import dev.stardust.vm.actor.GcRequest;
-import dev.stardust.vm.actor.HostActor;
-import dev.stardust.vm.actor.PressureRequest;
-import dev.stardust.vm.actor.SleepRequest;
-import dev.stardust.vm.actor.VmReply;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.scheduler.move.RebalancePlanner;
+import dev.stardust.vm.host.GcRequest;
+import dev.stardust.vm.host.HostActor;
+import dev.stardust.vm.host.PressureRequest;
+import dev.stardust.vm.host.SleepRequest;
+import dev.stardust.vm.host.VmReply;
+import dev.stardust.vm.state.ClusterState;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
@@ -65,16 +65,16 @@ record Remedies(PressureHost host) {
     }
 
     private CompletionStage<?> move(String vm) {
-        Picture picture = host.catalog().now();
-        if (!picture.isOn(vm, host.id())) {
+        ClusterState state = host.stateCache().now();
+        if (!state.isOn(vm, host.id())) {
             throw new ClusterException(
                     ErrorCode.CONFLICT, "cannot migrate VM " + vm + ": it has already left this host");
         }
-        String why = "because " + picture.hostName(host.id()) + " was short of memory";
-        return new Balance(host.desk()).otherHost(picture, vm).thenCompose(target -> {
+        String why = "because " + state.hostName(host.id()) + " was short of memory";
+        return new RebalancePlanner(host.desk()).otherHost(state, vm).thenCompose(target -> {
             return host.leader()
-                    .start(picture, MoveStep.Live.of(picture, vm, target, why))
-                    .thenRun(() -> report(vm, "migrating it to " + picture.hostName(target)));
+                    .start(state, MoveStep.Live.of(state, vm, target, why))
+                    .thenRun(() -> report(vm, "migrating it to " + state.hostName(target)));
         });
     }
 
@@ -84,7 +84,7 @@ record Remedies(PressureHost host) {
 
     private CompletionStage<Void> act(String vm, HostActor.Verb verb) {
         return host.desk()
-                .tell(host.id(), vm, TIMEOUT, replyTo -> new HostActor.Act(vm, verb, replyTo))
+                .tell(host.id(), vm, TIMEOUT, replyTo -> new HostActor.LifecycleRequest(vm, verb, replyTo))
                 .thenAccept(VmReply::orThrow);
     }
 
@@ -98,6 +98,6 @@ record Remedies(PressureHost host) {
     }
 
     private void report(String vm, String text) {
-        host.events().addForVm(vm, host.catalog().now().idOf(vm), "memory pressure: " + text);
+        host.events().addForVm(vm, host.stateCache().now().idOf(vm), "memory pressure: " + text);
     }
 }

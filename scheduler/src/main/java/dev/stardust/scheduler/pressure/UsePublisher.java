@@ -4,13 +4,13 @@ import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.scheduler.load.HostReports;
 import dev.stardust.scheduler.placement.Overcommit;
-import dev.stardust.vm.actor.HostDesk;
-import dev.stardust.vm.actor.VmView;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.MemoryUseEntry;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.host.HostClient;
+import dev.stardust.vm.host.VmView;
 import dev.stardust.vm.memory.MemoryMeter;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.MemoryUseEntry;
+import dev.stardust.vm.state.StateCache;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
@@ -26,8 +26,8 @@ public final class UsePublisher implements AutoCloseable {
     private static final int INDEX_STEP_MIB = 64;
 
     private final String host;
-    private final Catalog catalog;
-    private final HostDesk desk;
+    private final StateCache stateCache;
+    private final HostClient desk;
     private final MemoryMeter meter;
     private final Supplier<String> shortage;
     private final LongSupplier indexBytes;
@@ -38,40 +38,40 @@ public final class UsePublisher implements AutoCloseable {
     /** @param shortage returns why the host refuses VMs, or an empty text */
     public UsePublisher(
             String host,
-            Catalog catalog,
-            HostDesk desk,
+            StateCache stateCache,
+            HostClient desk,
             MemoryMeter meter,
             Supplier<String> shortage,
             LongSupplier indexBytes) {
         this.indexBytes = indexBytes;
         this.host = host;
-        this.catalog = catalog;
+        this.stateCache = stateCache;
         this.desk = desk;
         this.meter = meter;
         this.shortage = shortage;
-        reports = new HostReports<>(catalog, Kind.MEMORY_USE, host);
+        reports = new HostReports<>(stateCache, Kind.MEMORY_USE, host);
         lane.every(POLL_MS, "reporting memory use", this::poll);
     }
 
     private void poll() {
-        Picture picture = catalog.now();
-        Optional<MemoryUseEntry> stored = picture.find(Kind.MEMORY_USE, host);
+        ClusterState state = stateCache.now();
+        Optional<MemoryUseEntry> stored = state.find(Kind.MEMORY_USE, host);
         String why = shortage.get();
-        boolean placesVms = !why.isEmpty() || Overcommit.appliesTo(picture, host);
+        boolean placesVms = !why.isEmpty() || Overcommit.appliesTo(state, host);
         int indexMib = (int) (indexBytes.getAsLong() >> 20) / INDEX_STEP_MIB * INDEX_STEP_MIB;
         boolean indexChanged = indexMib != stored.map(MemoryUseEntry::indexMib).orElse(0);
-        if (!placesVms && indexMib == 0 && picture.hosts().size() == 1) {
+        if (!placesVms && indexMib == 0 && state.hosts().size() == 1) {
             reports.withdraw();
             return;
         }
         boolean urgent =
                 placesVms || stored.filter(last -> !last.shortage().isEmpty()).isPresent();
-        if (picture.living().contains(host) && (urgent || indexChanged || System.nanoTime() - nextSlowPollNs >= 0)) {
+        if (state.living().contains(host) && (urgent || indexChanged || System.nanoTime() - nextSlowPollNs >= 0)) {
             nextSlowPollNs = System.nanoTime() + SLOW_POLL_NS;
             Map<String, VmView> views = desk.look(host).toCompletableFuture().join();
-            MemoryUseEntry now = UseReport.of(picture, host, meter.measureAll(), views, why, System.currentTimeMillis())
+            MemoryUseEntry now = UseReport.of(state, host, meter.measureAll(), views, why, System.currentTimeMillis())
                     .withIndex(indexMib);
-            int hostMib = picture.hosts().get(host).memoryMib();
+            int hostMib = state.hosts().get(host).memoryMib();
             MemoryUseEntry last = stored.orElse(null);
             if (indexChanged
                     || (urgent

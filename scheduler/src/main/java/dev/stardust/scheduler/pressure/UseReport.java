@@ -1,14 +1,14 @@
 package dev.stardust.scheduler.pressure;
 
 import dev.stardust.scheduler.placement.Overcommit;
-import dev.stardust.vm.actor.VmState;
-import dev.stardust.vm.actor.VmView;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.MemoryUseEntry;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.host.VmState;
+import dev.stardust.vm.host.VmView;
 import dev.stardust.vm.memory.MemoryMeter;
 import dev.stardust.vm.memory.VmMemory;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.MemoryUseEntry;
+import dev.stardust.vm.state.VmEntry;
 import java.util.Comparator;
 import java.util.Map;
 import java.util.stream.Collectors;
@@ -30,7 +30,7 @@ final class UseReport {
 
     /** @param nowMs milliseconds since 1970 */
     static MemoryUseEntry of(
-            Picture picture,
+            ClusterState state,
             String host,
             MemoryMeter.Sample sample,
             Map<String, VmView> views,
@@ -38,16 +38,16 @@ final class UseReport {
             long nowMs) {
         long revision = 0;
         long bytes = sample.usedBytes();
-        for (String name : picture.index().vmsOn(host)) {
-            VmEntry vm = picture.vms().get(name);
-            revision = Math.max(revision, picture.revisionOf(Kind.PLACEMENTS, name));
+        for (String name : state.index().vmsOn(host)) {
+            VmEntry vm = state.vms().get(name);
+            revision = Math.max(revision, state.revisionOf(Kind.PLACEMENTS, name));
             VmView view = views.get(name);
             VmMemory measured = sample.vms().get(name);
             if (isStarting(view, nowMs)) {
-                long expected = (long) Overcommit.needMib(picture, vm, host) << 20;
+                long expected = (long) Overcommit.needMib(state, vm, host) << 20;
                 bytes += Math.max(0, expected - (measured == null ? 0 : measured.privateBytes()));
             } else if (measured == null && view.in(VmState.RUNNING)) {
-                bytes += (long) picture.reservedMib(vm, host) << 20;
+                bytes += (long) state.reservedMib(vm, host) << 20;
             }
         }
         Map<String, Integer> largest = sample.vms().entrySet().stream()

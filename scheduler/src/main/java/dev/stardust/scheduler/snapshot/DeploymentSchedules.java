@@ -1,8 +1,8 @@
 package dev.stardust.scheduler.snapshot;
 
-import dev.stardust.vm.catalog.DeploymentSnapshot;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.DeploymentSnapshot;
+import dev.stardust.vm.state.Kind;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -25,11 +25,11 @@ public final class DeploymentSchedules {
     private final Map<String, Instant> notBefore = new HashMap<>();
 
     /** Returns the snapshots to take now. */
-    public List<DeploymentSnapshotter.Request> due(Picture picture, Instant now) {
+    public List<DeploymentSnapshotter.Request> due(ClusterState state, Instant now) {
         notBefore.values().removeIf(now::isAfter);
         List<DeploymentSnapshotter.Request> due = new ArrayList<>();
-        picture.all(Kind.SNAPSHOT_SCHEDULES).forEach((deployment, schedule) -> {
-            boolean recent = newestFirst(picture, deployment, DeploymentSnapshot.Origin.SCHEDULE)
+        state.all(Kind.SNAPSHOT_SCHEDULES).forEach((deployment, schedule) -> {
+            boolean recent = newestFirst(state, deployment, DeploymentSnapshot.Origin.SCHEDULE)
                     .anyMatch(each -> Instant.parse(each.getValue().made())
                             .plusSeconds(schedule.everyS())
                             .isAfter(now));
@@ -49,13 +49,12 @@ public final class DeploymentSchedules {
     }
 
     /** Returns the scheduled snapshots beyond the number to keep, and the earlier ones that were taken only for a clone. */
-    public static List<String> expired(Picture picture, String deployment, Instant now) {
+    public static List<String> expired(ClusterState state, String deployment, Instant now) {
         return Stream.concat(
-                        picture.find(Kind.SNAPSHOT_SCHEDULES, deployment).stream()
-                                .flatMap(
-                                        schedule -> newestFirst(picture, deployment, DeploymentSnapshot.Origin.SCHEDULE)
-                                                .skip(schedule.keep())),
-                        newestFirst(picture, deployment, DeploymentSnapshot.Origin.CLONE)
+                        state.find(Kind.SNAPSHOT_SCHEDULES, deployment).stream()
+                                .flatMap(schedule -> newestFirst(state, deployment, DeploymentSnapshot.Origin.SCHEDULE)
+                                        .skip(schedule.keep())),
+                        newestFirst(state, deployment, DeploymentSnapshot.Origin.CLONE)
                                 .filter(each -> Instant.parse(each.getValue().made())
                                         .plus(CLONE_SNAPSHOT_LIFE)
                                         .isBefore(now)))
@@ -64,8 +63,8 @@ public final class DeploymentSchedules {
     }
 
     private static Stream<Map.Entry<Integer, DeploymentSnapshot>> newestFirst(
-            Picture picture, String deployment, DeploymentSnapshot.Origin origin) {
-        return DeploymentSnapshot.all(picture, deployment).descendingMap().entrySet().stream()
+            ClusterState state, String deployment, DeploymentSnapshot.Origin origin) {
+        return DeploymentSnapshot.all(state, deployment).descendingMap().entrySet().stream()
                 .filter(each -> each.getValue().origin() == origin);
     }
 }

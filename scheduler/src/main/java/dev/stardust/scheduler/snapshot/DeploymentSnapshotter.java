@@ -1,42 +1,42 @@
 package dev.stardust.scheduler.snapshot;
 
+import dev.stardust.cluster.kv.Change;
+import dev.stardust.cluster.kv.Compare;
+import dev.stardust.cluster.kv.Op;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.cluster.registry.Compare;
-import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.scheduler.deploy.StartGate;
-import dev.stardust.vm.actor.BaseSaver;
-import dev.stardust.vm.actor.GcRequest;
-import dev.stardust.vm.actor.HostActor;
-import dev.stardust.vm.actor.HostDesk;
-import dev.stardust.vm.actor.ReasonCode;
-import dev.stardust.vm.actor.StopCause;
-import dev.stardust.vm.actor.VmState;
-import dev.stardust.vm.actor.VmView;
-import dev.stardust.vm.actor.VolumeOrder;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.DeploymentSnapshot;
-import dev.stardust.vm.catalog.DeploymentStatus;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.NetworkMember;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.Revision;
-import dev.stardust.vm.catalog.SaveRestrictions;
-import dev.stardust.vm.catalog.SnapshotEntry;
-import dev.stardust.vm.catalog.SpecChange;
-import dev.stardust.vm.catalog.StoredState;
-import dev.stardust.vm.catalog.VmEntry;
-import dev.stardust.vm.catalog.VmPolicy;
-import dev.stardust.vm.catalog.VolumeEntry;
-import dev.stardust.vm.catalog.VolumeSnapshot;
+import dev.stardust.vm.host.GcRequest;
+import dev.stardust.vm.host.HostActor;
+import dev.stardust.vm.host.HostClient;
+import dev.stardust.vm.host.ReasonCode;
+import dev.stardust.vm.host.StopCause;
+import dev.stardust.vm.host.VmSaver;
+import dev.stardust.vm.host.VmState;
+import dev.stardust.vm.host.VmView;
+import dev.stardust.vm.host.VolumeRequest;
 import dev.stardust.vm.spec.GcPolicy;
-import dev.stardust.vm.spec.Keeping;
+import dev.stardust.vm.spec.SnapshotOptions;
 import dev.stardust.vm.spec.Startup;
-import dev.stardust.vm.volume.HostTasks.Subject;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.DeploymentSnapshot;
+import dev.stardust.vm.state.DeploymentStatus;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.NetworkMember;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.Revision;
+import dev.stardust.vm.state.SaveRestrictions;
+import dev.stardust.vm.state.SnapshotEntry;
+import dev.stardust.vm.state.SpecChange;
+import dev.stardust.vm.state.StateCache;
+import dev.stardust.vm.state.StoredState;
+import dev.stardust.vm.state.VmEntry;
+import dev.stardust.vm.state.VmPolicy;
+import dev.stardust.vm.state.VolumeEntry;
+import dev.stardust.vm.state.VolumeSnapshot;
+import dev.stardust.vm.storage.HostTasks.Subject;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
@@ -81,35 +81,36 @@ public final class DeploymentSnapshotter {
             DeploymentSnapshot.Origin origin,
             List<String> volumes) {}
 
-    private final HostDesk hosts;
-    private final SnapshotDesk desk;
+    private final HostClient hosts;
+    private final SnapshotCoordinator desk;
     private final Request request;
-    private final Picture asked;
+    private final ClusterState asked;
     private final List<String> vms;
     private final Map<String, VmView> views = new TreeMap<>();
-    private final List<CompletableFuture<BaseSaver.Saved>> begun = new ArrayList<>();
-    private final Map<String, BaseSaver.Saved> saved = new TreeMap<>();
+    private final List<CompletableFuture<VmSaver.Saved>> begun = new ArrayList<>();
+    private final Map<String, VmSaver.Saved> saved = new TreeMap<>();
     private final Map<String, VolumeSnapshot> volumes = new TreeMap<>();
 
-    public DeploymentSnapshotter(Catalog catalog, HostDesk hosts, Picture asked, Request request) {
+    public DeploymentSnapshotter(StateCache stateCache, HostClient hosts, ClusterState asked, Request request) {
         this.hosts = hosts;
         this.asked = asked;
         this.request = request;
-        desk = new SnapshotDesk(catalog, hosts);
+        desk = new SnapshotCoordinator(stateCache, hosts);
         vms = members(asked, request.deployment());
     }
 
     /** Returns the VMs that a snapshot includes: those of the current revision. Throws if the deployment cannot be saved now. */
-    public static List<String> members(Picture picture, String deployment) {
-        picture.require(Kind.DEPLOYMENTS, "deployment", deployment);
-        Map.Entry<Integer, Revision> last = Revision.all(picture, deployment).lastEntry();
+    public static List<String> members(ClusterState clusterState, String deployment) {
+        clusterState.require(Kind.DEPLOYMENTS, "deployment", deployment);
+        Map.Entry<Integer, Revision> last =
+                Revision.all(clusterState, deployment).lastEntry();
         if (last == null || last.getValue().packed() == null) {
             throw new ClusterException(
                     ErrorCode.REFUSED,
                     "deployment " + deployment
                             + " has no stored file: run 'stardust deploy FILE' once more, with a file of at most 40 KiB when compressed");
         }
-        List<String> vms = picture.index().vmsOf(deployment).stream()
+        List<String> vms = clusterState.index().vmsOf(deployment).stream()
                 .filter(last.getValue().vmNames())
                 .sorted()
                 .toList();
@@ -120,8 +121,8 @@ public final class DeploymentSnapshotter {
                             + DeploymentSnapshot.MAX_VMS + ". Save single VMs with 'stardust snapshot create'");
         }
         for (String vm : vms) {
-            picture.requireAlive(vm);
-            if (picture.goingTo(vm).isPresent()) {
+            clusterState.requireAlive(vm);
+            if (clusterState.goingTo(vm).isPresent()) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT, "VM " + vm + " is being migrated: try again when that has finished");
             }
@@ -174,7 +175,7 @@ public final class DeploymentSnapshotter {
                                 asked.placed(vm).host(),
                                 vm,
                                 SLEEP_TIMEOUT,
-                                replyTo -> new HostActor.Act(
+                                replyTo -> new HostActor.LifecycleRequest(
                                         vm, HostActor.Verb.SLEEP, null, StopCause.ASLEEP_BEFORE_SNAPSHOT, replyTo))
                         .toCompletableFuture())
                 .toList()
@@ -183,15 +184,18 @@ public final class DeploymentSnapshotter {
 
     private String save(String barrier) {
         saveUnusedVolumes();
-        collect(start(vm -> !isActive(vm), vm -> isDown(vm) ? Keeping.ownDisks() : new Keeping(false, true, 0)));
+        collect(start(
+                vm -> !isActive(vm),
+                vm -> isDown(vm) ? SnapshotOptions.ownDisks() : new SnapshotOptions(false, true, 0)));
         vms.stream()
                 .map(vm -> GcRequest.beforeSave(GcPolicy.SNAPSHOT, hosts, asked, vm, savesMemory(vm))
                         .toCompletableFuture())
                 .toList()
                 .forEach(CompletableFuture::join);
-        Map<String, CompletableFuture<BaseSaver.Saved>> running = start(
+        Map<String, CompletableFuture<VmSaver.Saved>> running = start(
                 this::isActive,
-                vm -> Keeping.behind(barrier, savesMemory(vm) ? SnapshotAncestry.latestMemory(asked, vm) : null));
+                vm -> SnapshotOptions.behind(
+                        barrier, savesMemory(vm) ? SnapshotAncestry.latestMemory(asked, vm) : null));
         long barrierMs = new SnapshotCapture(asked, hosts, barrier, running).run();
         vms.stream().filter(vm -> !isActive(vm)).forEach(this::requireUntouched);
         collect(running);
@@ -201,7 +205,7 @@ public final class DeploymentSnapshotter {
                 .orElse(0);
         return desk.register(
                         "recording a snapshot of " + request.deployment(),
-                        picture -> record(picture, barrierMs + captureMs))
+                        clusterState -> record(clusterState, barrierMs + captureMs))
                 .toCompletableFuture()
                 .join();
     }
@@ -261,15 +265,15 @@ public final class DeploymentSnapshotter {
         names.retainAll(asked.volumes().keySet());
         for (String name : names) {
             VolumeEntry volume = asked.volumes().get(name);
-            VolumeOrder.Done done = BUSY.<VolumeOrder.Done>repeatUntil(
+            VolumeRequest.Done done = BUSY.<VolumeRequest.Done>repeatUntil(
                             result -> result.reply().code() != ErrorCode.CONFLICT || result.inTheWay() != null,
                             () -> desk.ask(
                                     asked,
                                     volume.host(),
                                     Subject.ofVolume(name),
                                     "saving volume " + name,
-                                    replyTo -> new VolumeOrder(
-                                            VolumeOrder.Verb.KEEP, name, volume.sizeMib(), volume.origin(), replyTo)))
+                                    replyTo -> new VolumeRequest(
+                                            VolumeRequest.Verb.KEEP, name, volume.sizeMib(), volume.origin(), replyTo)))
                     .toCompletableFuture()
                     .join();
             done.reply().orThrow();
@@ -282,9 +286,9 @@ public final class DeploymentSnapshotter {
         volumes.put(name, VolumeSnapshot.now(content, volume.sizeMib()).withMountable(volume.mountable() != null));
     }
 
-    private Map<String, CompletableFuture<BaseSaver.Saved>> start(
-            Predicate<String> selected, Function<String, Keeping> options) {
-        Map<String, CompletableFuture<BaseSaver.Saved>> saves = new TreeMap<>();
+    private Map<String, CompletableFuture<VmSaver.Saved>> start(
+            Predicate<String> selected, Function<String, SnapshotOptions> options) {
+        Map<String, CompletableFuture<VmSaver.Saved>> saves = new TreeMap<>();
         vms.stream()
                 .filter(selected)
                 .forEach(vm -> saves.put(
@@ -295,7 +299,7 @@ public final class DeploymentSnapshotter {
         return saves;
     }
 
-    private void collect(Map<String, CompletableFuture<BaseSaver.Saved>> saves) {
+    private void collect(Map<String, CompletableFuture<VmSaver.Saved>> saves) {
         saves.forEach((vm, result) -> {
             saved.put(vm, SnapshotCapture.result(vm, result));
             saved.get(vm).spec().extras().volumes().stream()
@@ -304,29 +308,29 @@ public final class DeploymentSnapshotter {
         });
     }
 
-    private Change<String> record(Picture picture, long pausedMs) {
+    private Change<String> record(ClusterState clusterState, long pausedMs) {
         String deployment = request.deployment();
-        NavigableMap<Integer, DeploymentSnapshot> earlier = DeploymentSnapshot.all(picture, deployment);
+        NavigableMap<Integer, DeploymentSnapshot> earlier = DeploymentSnapshot.all(clusterState, deployment);
         String name = DeploymentSnapshot.name(deployment, earlier.isEmpty() ? 1 : earlier.lastKey() + 1);
         String made = Instant.now().truncatedTo(ChronoUnit.MILLIS).toString();
-        List<Compare> when = new ArrayList<>(List.of(picture.unchanged(Kind.DEPLOYMENT_SNAPSHOTS, name)));
+        List<Compare> when = new ArrayList<>(List.of(clusterState.unchanged(Kind.DEPLOYMENT_SNAPSHOTS, name)));
         List<Op> then = new ArrayList<>();
         List<DeploymentSnapshot.Member> members = new ArrayList<>();
         for (String vm : vms) {
-            VmEntry entry = picture.vms().get(vm);
+            VmEntry entry = clusterState.vms().get(vm);
             if (entry == null || !entry.spec().isSameVm(spec(vm))) {
                 throw SnapshotCapture.failure(vm, "it was removed during the snapshot");
             }
             // Long names are cut, so two VMs can have the same next name.
-            String own = SnapshotDesk.next(picture.with(then), vm);
-            then.add(Kind.SNAPSHOTS.put(own, snapshotOf(picture, vm, name, made)));
-            if (!SnapshotAncestry.wasReplaced(asked, picture, vm)) {
+            String own = SnapshotCoordinator.next(clusterState.with(then), vm);
+            then.add(Kind.SNAPSHOTS.put(own, snapshotOf(clusterState, vm, name, made)));
+            if (!SnapshotAncestry.wasReplaced(asked, clusterState, vm)) {
                 then.add(Kind.VMS.put(vm, entry.at(own)));
             }
             when.addAll(List.of(
-                    picture.unchanged(Kind.SNAPSHOTS, own),
-                    picture.unchanged(Kind.BASES, own),
-                    picture.unchanged(Kind.VMS, vm)));
+                    clusterState.unchanged(Kind.SNAPSHOTS, own),
+                    clusterState.unchanged(Kind.BASES, own),
+                    clusterState.unchanged(Kind.VMS, vm)));
             members.add(new DeploymentSnapshot.Member(
                     vm,
                     own,
@@ -353,11 +357,11 @@ public final class DeploymentSnapshotter {
         return new Change<>(when, then, name);
     }
 
-    private SnapshotEntry snapshotOf(Picture picture, String vm, String whole, String made) {
+    private SnapshotEntry snapshotOf(ClusterState clusterState, String vm, String whole, String made) {
         VmEntry entry = asked.vms().get(vm);
-        BaseSaver.Saved state = saved.get(vm);
+        VmSaver.Saved state = saved.get(vm);
         ResolvedSpec spec = isDown(vm)
-                ? SnapshotDesk.sized(
+                ? SnapshotCoordinator.sized(
                         asked,
                         state.spec()
                                 .withVolumes(entry.spec().extras().volumes().stream()
@@ -368,12 +372,15 @@ public final class DeploymentSnapshotter {
                                                                 .content()))
                                         .toList()))
                 : state.spec();
-        StoredState.requireReadable(spec.state(), picture);
+        StoredState.requireReadable(spec.state(), clusterState);
         return SnapshotEntry.builder()
                 .spec(SpecChange.namingImages(spec, entry))
                 .made(made)
                 .message("part of " + whole)
-                .parent(entry.at() != null && picture.all(Kind.SNAPSHOTS).containsKey(entry.at()) ? entry.at() : null)
+                .parent(
+                        entry.at() != null && clusterState.all(Kind.SNAPSHOTS).containsKey(entry.at())
+                                ? entry.at()
+                                : null)
                 .ownBytes(state.storedBytes())
                 .pausedUs(state.pausedUs())
                 .copiedBytes(state.copiedBytes())

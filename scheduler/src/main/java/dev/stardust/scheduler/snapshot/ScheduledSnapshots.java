@@ -2,14 +2,14 @@ package dev.stardust.scheduler.snapshot;
 
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.vm.actor.HostDesk;
-import dev.stardust.vm.actor.VmState;
-import dev.stardust.vm.actor.VmView;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.host.HostClient;
+import dev.stardust.vm.host.VmState;
+import dev.stardust.vm.host.VmView;
 import dev.stardust.vm.spec.SnapshotPolicy;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.StateCache;
+import dev.stardust.vm.state.VmEntry;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -31,23 +31,24 @@ import org.slf4j.LoggerFactory;
  */
 public final class ScheduledSnapshots {
     private static final Logger LOG = LoggerFactory.getLogger(ScheduledSnapshots.class);
-    private static final SnapshotDesk.Label LABEL = new SnapshotDesk.Label(null, "scheduled snapshot", false, true);
+    private static final SnapshotCoordinator.Label LABEL =
+            new SnapshotCoordinator.Label(null, "scheduled snapshot", false, true);
 
     /** The longest time for which a VM is skipped after it started, was found stopped, or failed to be snapshotted. */
     private static final long MAX_SKIP_S = 60;
 
-    private final Catalog catalog;
-    private final HostDesk hosts;
-    private final SnapshotDesk desk;
+    private final StateCache stateCache;
+    private final HostClient hosts;
+    private final SnapshotCoordinator desk;
     private final Supplier<Instant> clock;
     private final Set<String> busyHosts = ConcurrentHashMap.newKeySet();
     private final Map<String, Instant> skippedUntil = new ConcurrentHashMap<>();
 
-    public ScheduledSnapshots(Catalog catalog, HostDesk hosts, Supplier<Instant> clock) {
-        this.catalog = catalog;
+    public ScheduledSnapshots(StateCache stateCache, HostClient hosts, Supplier<Instant> clock) {
+        this.stateCache = stateCache;
         this.hosts = hosts;
         this.clock = clock;
-        desk = new SnapshotDesk(catalog, hosts);
+        desk = new SnapshotCoordinator(stateCache, hosts);
     }
 
     /** Starts the snapshots that are due. */
@@ -57,7 +58,7 @@ public final class ScheduledSnapshots {
         // are idle.
         Map<String, List<String>> due;
         try {
-            due = dueByHost(catalog.now());
+            due = dueByHost(stateCache.now());
         } catch (ClusterException e) {
             LOG.warn("cannot take scheduled snapshots: {}", e.getMessage());
             return;
@@ -69,21 +70,21 @@ public final class ScheduledSnapshots {
         });
     }
 
-    private Map<String, List<String>> dueByHost(Picture picture) {
+    private Map<String, List<String>> dueByHost(ClusterState state) {
         Instant now = clock.get();
         skippedUntil.values().removeIf(now::isAfter);
-        Map<String, Map<String, Instant>> made = SnapshotRetention.scheduledByVm(picture);
+        Map<String, Map<String, Instant>> made = SnapshotRetention.scheduledByVm(state);
         Map<String, List<String>> due = new HashMap<>();
-        picture.vms().forEach((vm, entry) -> {
+        state.vms().forEach((vm, entry) -> {
             if (entry.snapshots() != null
                     && !skippedUntil.containsKey(vm)
                     && entry.snapshots().isDue(made.getOrDefault(vm, Map.of()).values(), now)) {
-                picture.find(Kind.PLACEMENTS, vm)
+                state.find(Kind.PLACEMENTS, vm)
                         .ifPresent(at -> due.computeIfAbsent(at.host(), none -> new ArrayList<>())
                                 .add(vm));
             }
         });
-        due.keySet().retainAll(picture.living());
+        due.keySet().retainAll(state.living());
         return due;
     }
 
@@ -102,9 +103,9 @@ public final class ScheduledSnapshots {
                                 .isEmpty()
                         ? CompletableFuture.<Void>completedStage(null)
                         : desk.create(vm, policy.how(), LABEL)
-                                .thenCompose(made -> catalog.current())
-                                .thenCompose(picture -> sequentially(
-                                        SnapshotRetention.expired(picture, vm, clock.get()), desk::remove)))
+                                .thenCompose(made -> stateCache.current())
+                                .thenCompose(state ->
+                                        sequentially(SnapshotRetention.expired(state, vm, clock.get()), desk::remove)))
                 .exceptionally(failure -> {
                     LOG.warn("cannot take or expire the scheduled snapshots of VM {}: {}", vm, Causes.text(failure));
                     return null;
@@ -114,14 +115,15 @@ public final class ScheduledSnapshots {
     /** A VM with an idle timeout may never run long enough for a snapshot, so the snapshot wakes it. */
     private boolean sleepsAgainAfterwards(VmView vm) {
         return vm.in(VmState.SLEEPING)
-                && catalog.now()
+                && stateCache
+                        .now()
                         .find(Kind.VMS, vm.name())
                         .map(entry -> entry.ruled().idleTimeoutS())
                         .isPresent();
     }
 
     private Optional<SnapshotPolicy> policyOf(String vm) {
-        return catalog.now().find(Kind.VMS, vm).map(VmEntry::snapshots);
+        return stateCache.now().find(Kind.VMS, vm).map(VmEntry::snapshots);
     }
 
     private static CompletionStage<Void> sequentially(List<String> names, Function<String, CompletionStage<?>> work) {

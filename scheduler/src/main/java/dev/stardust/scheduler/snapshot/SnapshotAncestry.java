@@ -1,10 +1,10 @@
 package dev.stardust.scheduler.snapshot;
 
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.SnapshotEntry;
-import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.cluster.kv.Change;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.SnapshotEntry;
+import dev.stardust.vm.state.VmEntry;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -21,12 +21,11 @@ final class SnapshotAncestry {
     private SnapshotAncestry() {}
 
     /** Returns VMs that refer to a removed snapshot or base, as many as fit in one transaction. */
-    static List<String> orphans(Picture picture) {
-        return picture.vms().entrySet().stream()
+    static List<String> orphans(ClusterState state) {
+        return state.vms().entrySet().stream()
                 .filter(vm -> vm.getValue().at() != null
-                        && !picture.all(Kind.SNAPSHOTS)
-                                .containsKey(vm.getValue().at())
-                        && !picture.all(Kind.BASES).containsKey(vm.getValue().at()))
+                        && !state.all(Kind.SNAPSHOTS).containsKey(vm.getValue().at())
+                        && !state.all(Kind.BASES).containsKey(vm.getValue().at()))
                 .map(Map.Entry::getKey)
                 .limit(BATCH)
                 .toList();
@@ -36,36 +35,36 @@ final class SnapshotAncestry {
      * Returns the VMs whose snapshots would overwrite a volume in a failover. A replicated volume uses its replicas
      * instead.
      */
-    static List<String> restoring(Picture picture, String volume) {
-        return picture.usersOf(volume).stream()
-                .filter(vm -> picture.vms().get(vm).spec().extras().volumes().stream()
+    static List<String> restoring(ClusterState state, String volume) {
+        return state.usersOf(volume).stream()
+                .filter(vm -> state.vms().get(vm).spec().extras().volumes().stream()
                         .anyMatch(mount ->
                                 mount.name().equals(volume) && !mount.readOnly() && mount.replicated() == null))
                 .toList();
     }
 
     /** Returns the memory of the latest snapshot in the VM's ancestry that has any, or an empty string. */
-    static String latestMemory(Picture picture, String vm) {
+    static String latestMemory(ClusterState state, String vm) {
         Optional<SnapshotEntry> snapshot =
-                picture.find(Kind.VMS, vm).map(VmEntry::at).flatMap(name -> picture.find(Kind.SNAPSHOTS, name));
+                state.find(Kind.VMS, vm).map(VmEntry::at).flatMap(name -> state.find(Kind.SNAPSHOTS, name));
         while (snapshot.isPresent() && !snapshot.get().ran()) {
-            snapshot = snapshot.map(SnapshotEntry::parent).flatMap(name -> picture.find(Kind.SNAPSHOTS, name));
+            snapshot = snapshot.map(SnapshotEntry::parent).flatMap(name -> state.find(Kind.SNAPSHOTS, name));
         }
         return snapshot.map(entry -> entry.spec().memory()).orElse("");
     }
 
     /** Returns the transaction that clears the VMs' snapshot references. */
-    static <T> Change<T> detach(Picture picture, List<String> vms, T answer) {
+    static <T> Change<T> detach(ClusterState state, List<String> vms, T answer) {
         return new Change<>(
-                vms.stream().map(vm -> picture.unchanged(Kind.VMS, vm)).toList(),
+                vms.stream().map(vm -> state.unchanged(Kind.VMS, vm)).toList(),
                 vms.stream()
-                        .map(vm -> Kind.VMS.put(vm, picture.vms().get(vm).at(null)))
+                        .map(vm -> Kind.VMS.put(vm, state.vms().get(vm).at(null)))
                         .toList(),
                 answer);
     }
 
     /** Whether a reset, restore, deploy or failover has replaced a VM's state between two views that both have the VM. */
-    static boolean wasReplaced(Picture before, Picture now, String vm) {
+    static boolean wasReplaced(ClusterState before, ClusterState now, String vm) {
         VmEntry was = before.vms().get(vm);
         VmEntry is = now.vms().get(vm);
         // Taking or removing another snapshot also changes the reference.

@@ -3,12 +3,12 @@ package dev.stardust.scheduler.snapshot;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.vm.actor.BarrierRequest;
-import dev.stardust.vm.actor.BarrierRequest.Step;
-import dev.stardust.vm.actor.BaseSaver;
-import dev.stardust.vm.actor.HostDesk;
-import dev.stardust.vm.actor.VmReply;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.host.BarrierRequest;
+import dev.stardust.vm.host.BarrierRequest.Step;
+import dev.stardust.vm.host.HostClient;
+import dev.stardust.vm.host.VmReply;
+import dev.stardust.vm.host.VmSaver;
+import dev.stardust.vm.state.ClusterState;
 import java.time.Duration;
 import java.util.Map;
 import java.util.TreeMap;
@@ -23,15 +23,18 @@ final class SnapshotCapture {
     private static final Duration STEP_TIMEOUT = Duration.ofSeconds(8);
     private static final long POLL_MS = 20;
 
-    private final Picture picture;
-    private final HostDesk hosts;
+    private final ClusterState clusterState;
+    private final HostClient hosts;
     private final String barrier;
-    private final Map<String, CompletableFuture<BaseSaver.Saved>> saves;
+    private final Map<String, CompletableFuture<VmSaver.Saved>> saves;
 
     /** @param saves the requests that wait at the barrier, by VM */
     SnapshotCapture(
-            Picture picture, HostDesk hosts, String barrier, Map<String, CompletableFuture<BaseSaver.Saved>> saves) {
-        this.picture = picture;
+            ClusterState clusterState,
+            HostClient hosts,
+            String barrier,
+            Map<String, CompletableFuture<VmSaver.Saved>> saves) {
+        this.clusterState = clusterState;
         this.hosts = hosts;
         this.barrier = barrier;
         this.saves = saves;
@@ -90,7 +93,7 @@ final class SnapshotCapture {
 
     private CompletableFuture<VmReply> send(String vm, Step step) {
         return hosts.tell(
-                        picture.placed(vm).host(),
+                        clusterState.placed(vm).host(),
                         vm,
                         STEP_TIMEOUT,
                         replyTo -> new BarrierRequest(barrier, vm, step, replyTo))

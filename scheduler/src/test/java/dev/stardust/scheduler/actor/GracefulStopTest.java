@@ -4,21 +4,22 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.vm.actor.GracefulStop;
-import dev.stardust.vm.actor.HostActor;
-import dev.stardust.vm.actor.HostDesk;
-import dev.stardust.vm.actor.StopCause;
-import dev.stardust.vm.actor.VmReply;
-import dev.stardust.vm.actor.VmState;
-import dev.stardust.vm.actor.VmView;
-import dev.stardust.vm.catalog.HostEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.scheduler.rollout.FakeHosts;
+import dev.stardust.vm.host.HostActor;
+import dev.stardust.vm.host.HostClient;
+import dev.stardust.vm.host.StopCause;
+import dev.stardust.vm.host.VmReply;
+import dev.stardust.vm.host.VmState;
+import dev.stardust.vm.host.VmView;
+import dev.stardust.vm.host.service.GracefulStop;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.HostEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.Placement;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.VmEntry;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Queue;
@@ -41,7 +42,7 @@ final class GracefulStopTest {
                 .disks(List.of())
                 .build();
         HostAddress address = HostAddress.ofPortBase("127.0.0.1", 7700);
-        Picture picture = Picture.EMPTY.with(List.of(
+        ClusterState clusterState = ClusterState.EMPTY.with(List.of(
                 Kind.HOSTS.put("a", new HostEntry("a", address, 4096, 2, null, false, level)),
                 Kind.ALIVE.put("a", "boot"),
                 Kind.VMS.put(
@@ -54,18 +55,18 @@ final class GracefulStopTest {
                 Kind.PLACEMENTS.put("v", new Placement("a", 1))));
         Queue<VmState> left = new ArrayDeque<>(List.of(states));
         try (FakeHosts hosts = new FakeHosts()) {
-            HostDesk desk = new HostDesk(hosts.connect(List.of("a"), message -> {
+            HostClient desk = new HostClient(hosts.connect(List.of("a"), message -> {
                 if (message instanceof HostActor.Describe describe) {
                     String state = left.remove().label();
                     requests.add(state);
                     VmView view = new VmView("v", state, "", 1, 0, "", 0, "", null, null, false, 0);
                     describe.replyTo().tell(new HostActor.HostReport("a", List.of(view), false));
-                } else if (message instanceof HostActor.Act act) {
+                } else if (message instanceof HostActor.LifecycleRequest act) {
                     requests.add(act.verb() + " " + act.patienceS());
                     act.replyTo().tell(requests.size() == 1 ? first : DONE);
                 }
             }));
-            return new GracefulStop(desk, picture, "v", 300, StopCause.requestedBy("ann"))
+            return new GracefulStop(desk, clusterState, "v", 300, StopCause.requestedBy("ann"))
                     .send()
                     .toCompletableFuture()
                     .join();

@@ -6,12 +6,12 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.store.ChunkStore;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.cluster.registry.Txn;
-import dev.stardust.vm.catalog.ImageBoot;
-import dev.stardust.vm.catalog.ImageEntry;
-import dev.stardust.vm.catalog.Kind;
+import dev.stardust.cluster.kv.KvState;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.cluster.kv.Txn;
+import dev.stardust.vm.state.ImageBoot;
+import dev.stardust.vm.state.ImageEntry;
+import dev.stardust.vm.state.Kind;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 class UnusedPrefetchListsTest {
-    private RegistryState state = RegistryState.EMPTY;
+    private KvState state = KvState.EMPTY;
 
     private void write(Op op) {
         state = state.apply(1, state.index() + 1, new Txn("t" + state.index(), List.of(), List.of(op)))

@@ -2,16 +2,16 @@ package dev.stardust.scheduler.deploy;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
-import dev.stardust.vm.actor.GuestView;
-import dev.stardust.vm.actor.VmReply;
-import dev.stardust.vm.actor.VmState;
-import dev.stardust.vm.actor.VmView;
-import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.host.GuestView;
+import dev.stardust.vm.host.VmReply;
+import dev.stardust.vm.host.VmState;
+import dev.stardust.vm.host.VmView;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
-import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.spec.MachineOptions;
 import dev.stardust.vm.spec.Update;
+import dev.stardust.vm.state.ResolvedSpec;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
@@ -26,7 +26,7 @@ final class HealthGateTest {
                     .boot(Boot.TEST_GUEST)
                     .disks(List.of())
                     .networks(List.of())
-                    .extras(Extras.NONE)
+                    .extras(MachineOptions.NONE)
                     .hypervisor(Hypervisor.AUTO)
                     .build(),
             0,

@@ -3,25 +3,25 @@ package dev.stardust.scheduler.host;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.cluster.registry.Txn;
-import dev.stardust.vm.actor.VmRecord;
-import dev.stardust.vm.actor.VmState;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.ResolvedSpec.Disk;
-import dev.stardust.vm.catalog.RolloutEntry;
-import dev.stardust.vm.catalog.SnapshotEntry;
-import dev.stardust.vm.catalog.VmEntry;
-import dev.stardust.vm.catalog.VmRevision;
+import dev.stardust.cluster.kv.KvState;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.cluster.kv.Txn;
+import dev.stardust.vm.host.VmRecord;
+import dev.stardust.vm.host.VmState;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
-import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.spec.MachineOptions;
 import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.Placement;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.ResolvedSpec.Disk;
+import dev.stardust.vm.state.RolloutEntry;
+import dev.stardust.vm.state.SnapshotEntry;
+import dev.stardust.vm.state.VmEntry;
+import dev.stardust.vm.state.VmRevision;
 import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.Test;
@@ -35,7 +35,7 @@ final class BootPlanTest {
                 .boot(Boot.TEST_GUEST)
                 .disks(List.of(new Disk(image, false, null)))
                 .networks(List.of())
-                .extras(Extras.NONE)
+                .extras(MachineOptions.NONE)
                 .hypervisor(Hypervisor.AUTO)
                 .build();
     }
@@ -50,9 +50,9 @@ final class BootPlanTest {
 
     private static Optional<VmEntry> boots(VmEntry entry, ResolvedSpec onHost) {
         List<Op> ops = List.of(Kind.VMS.put("v", entry), Kind.PLACEMENTS.put("v", new Placement("a", 1)));
-        Picture picture = Picture.of(
-                RegistryState.EMPTY.apply(1, 1, new Txn("r", List.of(), ops)).state());
-        return BootPlan.of(picture, "a", VmRecord.of("v", onHost, 1, VmState.STARTING, ""));
+        ClusterState state = ClusterState.of(
+                KvState.EMPTY.apply(1, 1, new Txn("r", List.of(), ops)).state());
+        return BootPlan.of(state, "a", VmRecord.of("v", onHost, 1, VmState.STARTING, ""));
     }
 
     @Test
@@ -78,10 +78,10 @@ final class BootPlanTest {
     }
 
     private static int reservedMib(VmEntry vm, Op... others) {
-        Picture picture = Picture.of(RegistryState.EMPTY
+        ClusterState state = ClusterState.of(KvState.EMPTY
                 .apply(1, 1, new Txn("r", List.of(), List.of(others)))
                 .state());
-        return picture.reservedMib(vm, "a");
+        return state.reservedMib(vm, "a");
     }
 
     @Test

@@ -4,16 +4,16 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.cluster.kv.KvState;
+import dev.stardust.cluster.kv.LeaseKeeper;
+import dev.stardust.cluster.kv.MemoryLeader;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.cluster.kv.Txn;
 import dev.stardust.cluster.membership.HostAddress;
-import dev.stardust.cluster.registry.LeaseKeeper;
-import dev.stardust.cluster.registry.MemoryLeader;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.cluster.registry.Txn;
 import dev.stardust.scheduler.placement.HostView;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.HostEntry;
-import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.state.HostEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.StateCache;
 import java.util.List;
 import java.util.UUID;
 import org.junit.jupiter.api.Test;
@@ -21,8 +21,8 @@ import org.junit.jupiter.api.Test;
 class SilentHostsTest {
     private static final long WAITED_NS = SilentHosts.REPORT_WAIT.toNanos();
 
-    private MemoryLeader leader = new MemoryLeader(RegistryState.EMPTY, 1);
-    private Catalog catalog;
+    private MemoryLeader leader = new MemoryLeader(KvState.EMPTY, 1);
+    private StateCache stateCache;
     private SilentHosts silent;
 
     private void commit(Op... ops) {
@@ -43,14 +43,14 @@ class SilentHostsTest {
                     new Op.Put(LeaseKeeper.aliveKey(host), "boot", LeaseKeeper.leaseOf(host)));
         }
         leader = new MemoryLeader(leader.now(), 2);
-        catalog = Catalog.of(leader);
-        silent = new SilentHosts(catalog);
+        stateCache = StateCache.of(leader);
+        silent = new SilentHosts(stateCache);
         commit(renewal("a"));
         silent.tick(0);
     }
 
     private List<String> openHosts() {
-        return HostView.of(catalog.now()).stream()
+        return HostView.of(stateCache.now()).stream()
                 .filter(host -> host.closed().isEmpty())
                 .map(HostView::name)
                 .toList();
@@ -87,6 +87,6 @@ class SilentHostsTest {
         silent.tick(WAITED_NS);
 
         assertFalse(silent.arePending());
-        assertTrue(catalog.now().all(Kind.SILENT).isEmpty());
+        assertTrue(stateCache.now().all(Kind.SILENT).isEmpty());
     }
 }

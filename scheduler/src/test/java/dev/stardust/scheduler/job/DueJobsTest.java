@@ -3,17 +3,17 @@ package dev.stardust.scheduler.job;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.ScheduleEntry;
-import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.cluster.kv.Change;
+import dev.stardust.cluster.kv.KvState;
 import dev.stardust.vm.spec.DeploymentSpec;
 import dev.stardust.vm.spec.SpecException;
 import dev.stardust.vm.spec.VmSpec;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.Placement;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.ScheduleEntry;
+import dev.stardust.vm.state.VmEntry;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -22,9 +22,9 @@ import org.junit.jupiter.api.Test;
 class DueJobsTest {
     private static final Instant NOON = Instant.parse("2027-01-04T12:00:00Z");
 
-    private Picture picture = deployed("{name: report, schedule: '30 13 * * mon-fri', timeZone: Europe/Berlin}");
+    private ClusterState state = deployed("{name: report, schedule: '30 13 * * mon-fri', timeZone: Europe/Berlin}");
 
-    private static Picture deployed(String entry) {
+    private static ClusterState deployed(String entry) {
         VmSpec spec = DeploymentSpec.parse("app.yaml", "name: app\nvms: [" + entry + "]")
                 .vms()
                 .get(0);
@@ -37,7 +37,7 @@ class DueJobsTest {
                         .build(),
                 "app",
                 "");
-        return Picture.of(RegistryState.EMPTY)
+        return ClusterState.of(KvState.EMPTY)
                 .with(List.of(
                         Kind.VMS.put(spec.name(), vm),
                         Kind.PLACEMENTS.put(spec.name(), new Placement("a", 1)),
@@ -46,8 +46,8 @@ class DueJobsTest {
 
     /** Each call stands for another leader, which knows only the cluster state. */
     private List<String> claimAt(Duration afterNoon) {
-        Change<List<String>> claim = DueJobs.claim(picture, "app", NOON.plus(afterNoon));
-        picture = picture.with(claim.then());
+        Change<List<String>> claim = DueJobs.claim(state, "app", NOON.plus(afterNoon));
+        state = state.with(claim.then());
         return claim.answer();
     }
 
@@ -64,9 +64,9 @@ class DueJobsTest {
     @Test
     void aRunWaitsForAHostThatReboots() {
         claimAt(Duration.ZERO);
-        picture = picture.with(List.of(Kind.ALIVE.delete("a")));
+        state = state.with(List.of(Kind.ALIVE.delete("a")));
         assertEquals(List.of(), claimAt(Duration.ofMinutes(30)));
-        picture = picture.with(List.of(Kind.ALIVE.put("a", "next boot")));
+        state = state.with(List.of(Kind.ALIVE.put("a", "next boot")));
         assertEquals(List.of("report"), claimAt(Duration.ofMinutes(35)));
     }
 
@@ -81,7 +81,7 @@ class DueJobsTest {
     @Test
     void noJobOfAStoppedDeploymentIsDue() {
         claimAt(Duration.ZERO);
-        picture = picture.with(List.of(Kind.SCHEDULES.put("app", ScheduleEntry.SUSPENDED)));
+        state = state.with(List.of(Kind.SCHEDULES.put("app", ScheduleEntry.SUSPENDED)));
         assertEquals(List.of(), claimAt(Duration.ofMinutes(30)));
     }
 

@@ -4,10 +4,10 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.stardust.scheduler.TestCluster;
 import dev.stardust.scheduler.placement.HostView;
-import dev.stardust.vm.catalog.ArrivalEntry;
-import dev.stardust.vm.catalog.CpuUseEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.state.ArrivalEntry;
+import dev.stardust.vm.state.CpuUseEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.Placement;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -26,7 +26,7 @@ class CpuReportTest {
         int writes = 0;
         for (int i = 0; i < minutes; i++) {
             Optional<CpuUseEntry> entry =
-                    reports.get(host).add(cluster.picture(), new CpuReport.Sample(MINUTE_MS, idle, vms));
+                    reports.get(host).add(cluster.clusterState(), new CpuReport.Sample(MINUTE_MS, idle, vms));
             entry.ifPresent(changed -> cluster.write(Kind.CPU_USE.put(host, changed)));
             writes += entry.isPresent() ? 1 : 0;
         }
@@ -34,7 +34,7 @@ class CpuReportTest {
     }
 
     private int load(String host) {
-        return HostView.find(HostView.of(cluster.picture()), host)
+        return HostView.find(HostView.of(cluster.clusterState()), host)
                 .cpus()
                 .taken()
                 .millicores();

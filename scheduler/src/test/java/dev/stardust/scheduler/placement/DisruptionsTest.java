@@ -3,11 +3,11 @@ package dev.stardust.scheduler.placement;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.stardust.scheduler.TestCluster;
-import dev.stardust.vm.actor.GuestView;
-import dev.stardust.vm.actor.VmView;
-import dev.stardust.vm.catalog.DeploymentEntry;
-import dev.stardust.vm.catalog.DrainEntry;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.vm.host.GuestView;
+import dev.stardust.vm.host.VmView;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.DeploymentEntry;
+import dev.stardust.vm.state.DrainEntry;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -41,37 +41,39 @@ class DisruptionsTest {
         views.put(vm, new VmView(vm, state, "", 1, 0, "", 0, "", new GuestView(true, health), null, toRun, 0));
     }
 
-    private List<DrainPlan.Fate> fates(DrainEntry drain) {
-        Picture picture = cluster.picture();
-        return new DrainPlan(picture, "a", drain, views, 0)
-                .within(new Disruptions(picture, views)).vms().stream()
+    private List<DrainPlan.DrainStatus> statuses(DrainEntry drain) {
+        ClusterState clusterState = cluster.clusterState();
+        return new DrainPlan(clusterState, "a", drain, views, 0)
+                .within(new Disruptions(clusterState, views)).vms().stream()
                         .sorted(Comparator.comparing(DrainPlan.Step::vm))
-                        .map(DrainPlan.Step::fate)
+                        .map(DrainPlan.Step::status)
                         .toList();
     }
 
     private long restartsAtOnce() {
         return Collections.frequency(
-                fates(new DrainEntry(null).allowingRestart().restarting("x").restarting("y")), DrainPlan.Fate.QUEUED);
+                statuses(new DrainEntry(null).allowingRestart().restarting("x").restarting("y")),
+                DrainPlan.DrainStatus.QUEUED);
     }
 
     @Test
     void aDrainRestartsOnlyAsManyVmsAsTheDeploymentAllows() {
         assertEquals(1, restartsAtOnce());
-        assertEquals(Set.of("a", "b"), Disruptions.hostsToAsk(cluster.picture(), "a"));
+        assertEquals(Set.of("a", "b"), Disruptions.hostsToAsk(cluster.clusterState(), "a"));
         limit(2);
         assertEquals(2, restartsAtOnce());
         limit(null);
         views.remove("z");
         assertEquals(2, restartsAtOnce());
-        assertEquals(Set.of(), Disruptions.hostsToAsk(cluster.picture(), "a"));
+        assertEquals(Set.of(), Disruptions.hostsToAsk(cluster.clusterState(), "a"));
     }
 
     @Test
     void anUnavailableReplicaOnAnotherHostDelaysRestartsButNoLiveMigration() {
         views.remove("z");
         assertEquals(0, restartsAtOnce());
-        assertEquals(List.of(DrainPlan.Fate.QUEUED, DrainPlan.Fate.QUEUED), fates(new DrainEntry(null)));
+        assertEquals(
+                List.of(DrainPlan.DrainStatus.QUEUED, DrainPlan.DrainStatus.QUEUED), statuses(new DrainEntry(null)));
         report("z", "running", "unhealthy", true);
         assertEquals(0, restartsAtOnce());
         report("z", "starting", "", true);
@@ -84,9 +86,10 @@ class DisruptionsTest {
 
     @Test
     void anUnhealthyVmMayRestartAndVmsThatMoveTogetherMayExceedTheLimit() {
-        assertEquals(Optional.empty(), new Disruptions(cluster.picture(), views).obstacle(Set.of("x", "y"), Set.of()));
+        assertEquals(
+                Optional.empty(), new Disruptions(cluster.clusterState(), views).obstacle(Set.of("x", "y"), Set.of()));
         report("y", "running", "unhealthy", true);
-        Disruptions limits = new Disruptions(cluster.picture(), views);
+        Disruptions limits = new Disruptions(cluster.clusterState(), views);
         assertEquals(Optional.empty(), limits.obstacle(Set.of("y"), Set.of()));
         assertEquals(
                 Optional.of("it waits until y is available, because deployment web has maxUnavailable: 1"),

@@ -3,32 +3,32 @@ package dev.stardust.scheduler.placement;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.cluster.kv.KvState;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.cluster.kv.Txn;
 import dev.stardust.cluster.membership.HostAddress;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.cluster.registry.Txn;
-import dev.stardust.scheduler.placement.DrainPlan.Fate;
-import dev.stardust.vm.actor.VmView;
-import dev.stardust.vm.catalog.DeviceEdits;
-import dev.stardust.vm.catalog.DrainEntry;
-import dev.stardust.vm.catalog.HostEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.MoveEntry;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.ShutdownEntry;
-import dev.stardust.vm.catalog.VmEntry;
-import dev.stardust.vm.catalog.VmRevision;
-import dev.stardust.vm.catalog.VolumeEntry;
-import dev.stardust.vm.network.PortForward;
+import dev.stardust.scheduler.placement.DrainPlan.DrainStatus;
+import dev.stardust.vm.host.VmView;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
-import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.Hypervisor;
-import dev.stardust.vm.spec.Rules;
+import dev.stardust.vm.spec.MachineOptions;
+import dev.stardust.vm.spec.RunPolicy;
 import dev.stardust.vm.spec.VmSpec;
 import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.spec.network.PortForward;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.DeviceEdits;
+import dev.stardust.vm.state.DrainEntry;
+import dev.stardust.vm.state.HostEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.MoveEntry;
+import dev.stardust.vm.state.Placement;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.ShutdownEntry;
+import dev.stardust.vm.state.VmEntry;
+import dev.stardust.vm.state.VmRevision;
+import dev.stardust.vm.state.VolumeEntry;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -44,39 +44,42 @@ final class DrainPlanTest {
             .boot(Boot.TEST_GUEST)
             .disks(List.of())
             .networks(List.of())
-            .extras(Extras.NONE)
+            .extras(MachineOptions.NONE)
             .spread("")
             .hypervisor(Hypervisor.AUTO)
             .build();
 
-    private static VmEntry restarting(Rules.Origin from) {
+    private static VmEntry restarting(RunPolicy.Origin from) {
         return VmEntry.builder()
                 .spec(SPEC)
                 .build()
-                .under(Rules.builder().restart(Rules.Restart.ALWAYS).from(from).build());
+                .under(RunPolicy.builder()
+                        .restart(RunPolicy.Restart.ALWAYS)
+                        .from(from)
+                        .build());
     }
 
-    private static Picture picture(Op... changes) {
+    private static ClusterState clusterState(Op... changes) {
         List<Op> ops = List.of(
                 host("source", 1024, HostEntry.LEVEL),
                 Kind.ALIVE.put("source", "boot"),
                 Kind.DRAINS.put("source", new DrainEntry(0L)),
                 host("target", 1024, HostEntry.LEVEL),
                 Kind.ALIVE.put("target", "boot"),
-                Kind.VMS.put("web", restarting(Rules.Origin.IMAGE)),
+                Kind.VMS.put("web", restarting(RunPolicy.Origin.IMAGE)),
                 Kind.PLACEMENTS.put("web", new Placement("source", 1)));
-        return Picture.of(RegistryState.EMPTY
+        return ClusterState.of(KvState.EMPTY
                 .apply(1, 1, new Txn("all", List.of(), ops))
                 .state()
                 .apply(1, 2, new Txn("changes", List.of(), List.of(changes)))
                 .state());
     }
 
-    private static Fate fateOfStoppedVm(boolean toRun, Op... changes) {
+    private static DrainStatus statusOfStoppedVm(boolean toRun, Op... changes) {
         VmView view = new VmView("web", "stopped", "", 1, 0, "", 0, "", null, null, toRun, 0);
-        return DrainPlan.of(picture(changes), "source", Map.of("web", view), 1)
+        return DrainPlan.of(clusterState(changes), "source", Map.of("web", view), 1)
                 .get(0)
-                .fate();
+                .status();
     }
 
     private static Op host(String name, int memoryMib, int level) {
@@ -105,38 +108,40 @@ final class DrainPlanTest {
                 .toArray(Op[]::new);
     }
 
-    private static DrainPlan plan(Picture picture, DrainEntry drain, String webState, String dbState) {
+    private static DrainPlan plan(ClusterState clusterState, DrainEntry drain, String webState, String dbState) {
         return new DrainPlan(
-                picture, "source", drain, Map.of("web", view("web", webState), "db", view("db", dbState)), 1);
+                clusterState, "source", drain, Map.of("web", view("web", webState), "db", view("db", dbState)), 1);
     }
 
-    private static List<Fate> fates(DrainPlan plan) {
-        return plan.vms().stream().map(DrainPlan.Step::fate).toList();
+    private static List<DrainStatus> statuses(DrainPlan plan) {
+        return plan.vms().stream().map(DrainPlan.Step::status).toList();
     }
 
     @Test
     void theDrainOfAShutdownMovesOnlyVmsThatRun() {
         Op shutdown = Kind.SHUTDOWNS.put("source", new ShutdownEntry(true, false, List.of()));
-        Picture picture = picture(shutdown, Kind.DRAINS.put("source", new DrainEntry(null)));
-        Map.of("running", Fate.QUEUED, "stopped", Fate.RESTS, "sleeping", Fate.RESTS)
-                .forEach((state, fate) -> assertEquals(
-                        fate,
-                        DrainPlan.of(picture, "source", Map.of("web", view("web", state)), 1)
+        ClusterState clusterState = clusterState(shutdown, Kind.DRAINS.put("source", new DrainEntry(null)));
+        Map.of("running", DrainStatus.QUEUED, "stopped", DrainStatus.RESTS, "sleeping", DrainStatus.RESTS)
+                .forEach((state, status) -> assertEquals(
+                        status,
+                        DrainPlan.of(clusterState, "source", Map.of("web", view("web", state)), 1)
                                 .get(0)
-                                .fate(),
+                                .status(),
                         state));
         assertEquals(
                 List.of(),
-                plan(picture(sharingAVolume(shutdown)), new DrainEntry(null), "stopped", "stopped")
+                plan(clusterState(sharingAVolume(shutdown)), new DrainEntry(null), "stopped", "stopped")
                         .volumes());
     }
 
     @Test
     void aShutdownDoesNotSeparateVmsThatShareAVolume() {
-        Picture picture =
-                picture(sharingAVolume(Kind.SHUTDOWNS.put("source", new ShutdownEntry(true, false, List.of()))));
+        ClusterState clusterState =
+                clusterState(sharingAVolume(Kind.SHUTDOWNS.put("source", new ShutdownEntry(true, false, List.of()))));
         for (String state : List.of("stopped", "sleeping")) {
-            assertEquals(List.of(Fate.RESTS, Fate.STAYS), fates(plan(picture, new DrainEntry(null), "running", state)));
+            assertEquals(
+                    List.of(DrainStatus.RESTS, DrainStatus.STAYS),
+                    statuses(plan(clusterState, new DrainEntry(null), "running", state)));
         }
     }
 
@@ -144,7 +149,7 @@ final class DrainPlanTest {
     void aDrainAvoidsAHostOnWhichThePublishedPortIsTaken() {
         ResolvedSpec web =
                 DeviceEdits.addNetwork(SPEC, new VmSpec.Network(null, null, 1500, 0, PortForward.parse("8080:80")));
-        Picture picture = picture(
+        ClusterState clusterState = clusterState(
                 Kind.DRAINS.put("source", new DrainEntry(null)),
                 Kind.VMS.put("web", VmEntry.builder().spec(web).build()),
                 host("large", 65536, HostEntry.LEVEL),
@@ -157,7 +162,7 @@ final class DrainPlanTest {
                 Kind.PLACEMENTS.put("twin", new Placement("large", 1)));
         assertEquals(
                 "target",
-                DrainPlan.of(picture, "source", Map.of("web", view("web", "running")), 1)
+                DrainPlan.of(clusterState, "source", Map.of("web", view("web", "running")), 1)
                         .get(0)
                         .to());
     }
@@ -165,14 +170,14 @@ final class DrainPlanTest {
     @Test
     void aDrainByTheUserMovesStoppedVmsDuringAShutdown() {
         assertEquals(
-                Fate.QUEUED,
-                fateOfStoppedVm(true, Kind.SHUTDOWNS.put("source", new ShutdownEntry(false, true, List.of()))));
+                DrainStatus.QUEUED,
+                statusOfStoppedVm(true, Kind.SHUTDOWNS.put("source", new ShutdownEntry(false, true, List.of()))));
     }
 
     @Test
     void aDryRunDoesNotClaimThatTheHostIsDrained() {
-        Picture picture = picture(Kind.DRAINS.delete("source"), Kind.ALIVE.delete("target"));
-        String why = DrainPlan.of(picture, "source", Map.of("web", view("web", "running")), 1)
+        ClusterState clusterState = clusterState(Kind.DRAINS.delete("source"), Kind.ALIVE.delete("target"));
+        String why = DrainPlan.of(clusterState, "source", Map.of("web", view("web", "running")), 1)
                 .get(0)
                 .why();
         assertTrue(why.contains("source is the host to drain") && !why.contains("node ready"), why);
@@ -180,8 +185,8 @@ final class DrainPlanTest {
 
     @Test
     void vmsThatShareAVolumeMoveTogether() {
-        Picture picture = picture(sharingAVolume());
-        MovePlan stopped = plan(picture, new DrainEntry(null), "stopped", "ended")
+        ClusterState clusterState = clusterState(sharingAVolume());
+        MovePlan stopped = plan(clusterState, new DrainEntry(null), "stopped", "ended")
                 .moveOf("web")
                 .orElseThrow();
         assertEquals(List.of("db", "web"), stopped.vms());
@@ -189,13 +194,15 @@ final class DrainPlanTest {
         assertEquals(Set.of(), stopped.restarts());
 
         DrainEntry allowed = new DrainEntry(null).allowingRestart();
-        assertEquals(List.of(Fate.BUSY, Fate.BUSY), fates(plan(picture, allowed, "starting", "stopped")));
+        assertEquals(
+                List.of(DrainStatus.BUSY, DrainStatus.BUSY),
+                statuses(plan(clusterState, allowed, "starting", "stopped")));
     }
 
     @Test
     void onlyTheVmOfAGroupThatCannotMigrateIsRestarted() {
         DrainEntry drain = new DrainEntry(null).allowingRestart().restarting("db");
-        MovePlan move = plan(picture(sharingAVolume()), drain, "running", "running")
+        MovePlan move = plan(clusterState(sharingAVolume()), drain, "running", "running")
                 .moveOf("db")
                 .orElseThrow();
         assertEquals(List.of("web"), move.live());
@@ -207,41 +214,41 @@ final class DrainPlanTest {
         for (String failed : List.of("db", MoveEntry.nameOfVolume("data"))) {
             DrainEntry drain = new DrainEntry(null).withFailedMove(failed, "disk full", Set.of());
             assertEquals(
-                    List.of(Fate.STUCK, Fate.STUCK),
-                    fates(plan(picture(sharingAVolume()), drain, "running", "running")));
+                    List.of(DrainStatus.STUCK, DrainStatus.STUCK),
+                    statuses(plan(clusterState(sharingAVolume()), drain, "running", "running")));
         }
     }
 
     @Test
     void aVolumeHasEveryOpenHostAsATarget() {
-        Picture picture =
-                picture(sharingAVolume(host("third", 1024, HostEntry.LEVEL), Kind.ALIVE.put("third", "boot")));
+        ClusterState clusterState =
+                clusterState(sharingAVolume(host("third", 1024, HostEntry.LEVEL), Kind.ALIVE.put("third", "boot")));
         assertEquals(
                 List.of("target", "third"),
-                plan(picture, new DrainEntry(null), "stopped", "stopped").targetsOf("spare"));
+                plan(clusterState, new DrainEntry(null), "stopped", "stopped").targetsOf("spare"));
     }
 
     @Test
     void aGroupNeedsMemoryForAllItsVms() {
-        Picture roomy = picture(sharingAVolume());
+        ClusterState roomy = clusterState(sharingAVolume());
         int oneMib = roomy.costMib(roomy.vms().get("web"), "target");
         Op[] tight = sharingAVolume(host("target", 2 * oneMib - 1, HostEntry.LEVEL));
         assertEquals(
-                List.of(Fate.RESTS, Fate.RESTS),
-                fates(plan(picture(tight), new DrainEntry(null), "stopped", "stopped")));
+                List.of(DrainStatus.RESTS, DrainStatus.RESTS),
+                statuses(plan(clusterState(tight), new DrainEntry(null), "stopped", "stopped")));
     }
 
     @Test
     void anUnusedVolumeMovesOnItsOwn() {
         assertEquals(
-                List.of(new DrainPlan.Step("spare", Fate.QUEUED, "target", "")),
-                plan(picture(sharingAVolume()), new DrainEntry(null), "stopped", "stopped")
+                List.of(new DrainPlan.Step("spare", DrainStatus.QUEUED, "target", "")),
+                plan(clusterState(sharingAVolume()), new DrainEntry(null), "stopped", "stopped")
                         .volumes());
     }
 
     @Test
     void aVmWhoseMigrationsFailIsRestartedIfThatIsAllowed() {
-        Function<DrainEntry, MovePlan.Method> method = drain -> plan(picture(), drain, "running", "gone")
+        Function<DrainEntry, MovePlan.Method> method = drain -> plan(clusterState(), drain, "running", "gone")
                 .moveOf("web")
                 .orElseThrow()
                 .method();
@@ -249,8 +256,8 @@ final class DrainPlanTest {
         assertEquals(MovePlan.Method.LIVE, method.apply(allowed));
         assertEquals(MovePlan.Method.LIVE, method.apply(allowed.withFailedMove("web", "disk full", Set.of("web"))));
         assertEquals(MovePlan.Method.OFFLINE, method.apply(allowed.restarting("web")));
-        Picture autoRemoved =
-                picture(Kind.VMS.put("web", VmEntry.builder().spec(SPEC).build().thatPasses()));
+        ClusterState autoRemoved = clusterState(
+                Kind.VMS.put("web", VmEntry.builder().spec(SPEC).build().thatPasses()));
         assertEquals(
                 MovePlan.Method.LIVE,
                 plan(autoRemoved, allowed.restarting("web"), "running", "gone")
@@ -261,37 +268,39 @@ final class DrainPlanTest {
 
     @Test
     void aStoppedVmMovesIfAnotherHostCanRunIt() {
-        assertEquals(Fate.QUEUED, fateOfStoppedVm(false));
-        assertEquals(Fate.QUEUED, fateOfStoppedVm(true, Kind.VMS.put("web", restarting(Rules.Origin.HOST))));
-        assertEquals(Fate.RESTS, fateOfStoppedVm(true, host("target", 32, HostEntry.LEVEL)));
+        assertEquals(DrainStatus.QUEUED, statusOfStoppedVm(false));
+        assertEquals(
+                DrainStatus.QUEUED, statusOfStoppedVm(true, Kind.VMS.put("web", restarting(RunPolicy.Origin.HOST))));
+        assertEquals(DrainStatus.RESTS, statusOfStoppedVm(true, host("target", 32, HostEntry.LEVEL)));
     }
 
     @Test
     void runningVmIsStuckAfterFailedMigrationsUnlessADeadlineWillStopIt() {
         VmView running = new VmView("web", "running", "", 1, 0, "", 0, "", null, null, true, 0);
-        Function<DrainEntry, DrainPlan.Step> step =
-                drain -> DrainPlan.of(picture(Kind.DRAINS.put("source", drain)), "source", Map.of("web", running), 1)
-                        .get(0);
+        Function<DrainEntry, DrainPlan.Step> step = drain -> DrainPlan.of(
+                        clusterState(Kind.DRAINS.put("source", drain)), "source", Map.of("web", running), 1)
+                .get(0);
         Map<String, String> failed = Map.of("web", "disk full");
 
-        assertEquals(Fate.QUEUED, step.apply(new DrainEntry(null)).fate());
+        assertEquals(DrainStatus.QUEUED, step.apply(new DrainEntry(null)).status());
         assertEquals(
-                Fate.QUEUED, step.apply(new DrainEntry(2L, failed, null, null)).fate());
+                DrainStatus.QUEUED,
+                step.apply(new DrainEntry(2L, failed, null, null)).status());
         assertEquals(
-                new DrainPlan.Step("web", Fate.STUCK, "target", "its last move failed: disk full"),
+                new DrainPlan.Step("web", DrainStatus.STUCK, "target", "its last move failed: disk full"),
                 step.apply(new DrainEntry(null, failed, null, null)));
     }
 
     @Test
     void aStoppedVmStaysWhileItsHostHasNotConfirmedAChange() {
         VmEntry changed =
-                restarting(Rules.Origin.IMAGE).running(VmRevision.of(2).changing(1, List.of("volumes"), false));
-        assertEquals(Fate.RESTS, fateOfStoppedVm(true, Kind.VMS.put("web", changed)));
+                restarting(RunPolicy.Origin.IMAGE).running(VmRevision.of(2).changing(1, List.of("volumes"), false));
+        assertEquals(DrainStatus.RESTS, statusOfStoppedVm(true, Kind.VMS.put("web", changed)));
     }
 
     @Test
     void aMovedVmIsNotTiedToTheHypervisorThatItsSourceChose() {
-        VmEntry moved = FailoverPlan.onSavedDisks(restarting(Rules.Origin.IMAGE), SPEC.on(Hypervisor.KVM));
+        VmEntry moved = FailoverPlan.onSavedDisks(restarting(RunPolicy.Origin.IMAGE), SPEC.on(Hypervisor.KVM));
         assertEquals(Hypervisor.AUTO, moved.spec().hypervisor());
     }
 
@@ -302,7 +311,7 @@ final class DrainPlanTest {
     }
 
     private static List<Op> cancel(String attempt) {
-        Picture booked = picture(Kind.BOOKINGS.put("web", new MoveEntry(attempt, "target", null)));
+        ClusterState booked = clusterState(Kind.BOOKINGS.put("web", new MoveEntry(attempt, "target", null)));
         return DrainPlan.cancelRelocation(booked, "web").then();
     }
 }

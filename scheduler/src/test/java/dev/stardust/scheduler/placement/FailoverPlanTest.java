@@ -2,23 +2,23 @@ package dev.stardust.scheduler.placement;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import dev.stardust.cluster.kv.KvState;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.cluster.kv.Txn;
 import dev.stardust.cluster.membership.HostAddress;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.cluster.registry.Txn;
-import dev.stardust.vm.catalog.GuardEntry;
-import dev.stardust.vm.catalog.HostEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.MoveEntry;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
-import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.Hypervisor;
-import dev.stardust.vm.spec.Rules;
+import dev.stardust.vm.spec.MachineOptions;
+import dev.stardust.vm.spec.RunPolicy;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.GuardEntry;
+import dev.stardust.vm.state.HostEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.MoveEntry;
+import dev.stardust.vm.state.Placement;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.VmEntry;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -39,13 +39,13 @@ final class FailoverPlanTest {
                 .boot(Boot.TEST_GUEST)
                 .disks(List.of())
                 .networks(List.of())
-                .extras(Extras.NONE)
+                .extras(MachineOptions.NONE)
                 .spread("")
                 .hypervisor(Hypervisor.AUTO)
                 .build();
-        Rules always = Rules.builder()
-                .restart(Rules.Restart.ALWAYS)
-                .from(Rules.Origin.IMAGE)
+        RunPolicy always = RunPolicy.builder()
+                .restart(RunPolicy.Restart.ALWAYS)
+                .from(RunPolicy.Origin.IMAGE)
                 .build();
         List<Op> ops = new ArrayList<>(List.of(
                 host("source"),
@@ -57,9 +57,9 @@ final class FailoverPlanTest {
                 Kind.GUARDS.put("web", new GuardEntry(PLACE, false)),
                 Kind.MIGRATIONS.put("web", new MoveEntry("m1", "target", "open"))));
         ops.addAll(List.of(target));
-        RegistryState state =
-                RegistryState.EMPTY.apply(1, 1, new Txn("all", List.of(), ops)).state();
-        return FailoverPlan.of(Picture.of(state), Instant.EPOCH).get(0).to();
+        KvState state =
+                KvState.EMPTY.apply(1, 1, new Txn("all", List.of(), ops)).state();
+        return FailoverPlan.of(ClusterState.of(state), Instant.EPOCH).get(0).to();
     }
 
     private static Op host(String name) {

@@ -2,25 +2,25 @@ package dev.stardust.scheduler.placement;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import dev.stardust.cluster.kv.KvState;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.cluster.kv.Txn;
 import dev.stardust.cluster.membership.HostAddress;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.cluster.registry.Txn;
-import dev.stardust.scheduler.actor.Reasons;
-import dev.stardust.vm.catalog.GuardEntry;
-import dev.stardust.vm.catalog.HostEntry;
-import dev.stardust.vm.catalog.ImageEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.SnapshotEntry;
-import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.scheduler.move.PlacementExplanations;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
-import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.Hypervisor;
-import dev.stardust.vm.spec.Rules;
+import dev.stardust.vm.spec.MachineOptions;
+import dev.stardust.vm.spec.RunPolicy;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.GuardEntry;
+import dev.stardust.vm.state.HostEntry;
+import dev.stardust.vm.state.ImageEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.Placement;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.SnapshotEntry;
+import dev.stardust.vm.state.VmEntry;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -35,7 +35,7 @@ final class FailoverSourceTest {
             .boot(Boot.TEST_GUEST)
             .disks(List.of(DISK))
             .networks(List.of())
-            .extras(Extras.NONE)
+            .extras(MachineOptions.NONE)
             .spread("")
             .hypervisor(Hypervisor.AUTO)
             .build();
@@ -44,8 +44,8 @@ final class FailoverSourceTest {
         return VmEntry.builder()
                 .spec(spec)
                 .build()
-                .under(Rules.builder()
-                        .restart(Rules.Restart.ALWAYS)
+                .under(RunPolicy.builder()
+                        .restart(RunPolicy.Restart.ALWAYS)
                         .fromImage(true)
                         .build());
     }
@@ -76,14 +76,15 @@ final class FailoverSourceTest {
                 Kind.PLACEMENTS.put("web", place),
                 Kind.GUARDS.put("web", new GuardEntry(place, false))));
         ops.addAll(List.of(more));
-        Picture picture = Picture.of(
-                RegistryState.EMPTY.apply(1, 1, new Txn("all", List.of(), ops)).state());
+        ClusterState state = ClusterState.of(
+                KvState.EMPTY.apply(1, 1, new Txn("all", List.of(), ops)).state());
 
         assertEquals(
-                "it restarts on another host, from " + expected, new Reasons(picture, "web").death(3, Instant.EPOCH));
+                "it restarts on another host, from " + expected,
+                new PlacementExplanations(state, "web").death(3, Instant.EPOCH));
         assertEquals(
                 "its host n1 died; it was restarted from " + expected,
-                FailoverPlan.of(picture, Instant.EPOCH).get(0).words());
+                FailoverPlan.of(state, Instant.EPOCH).get(0).words());
     }
 
     @Test

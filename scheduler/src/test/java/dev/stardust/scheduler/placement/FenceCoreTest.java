@@ -8,7 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.scheduler.TestCluster;
-import dev.stardust.vm.catalog.ClusterSetting;
+import dev.stardust.vm.state.ClusterSetting;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;

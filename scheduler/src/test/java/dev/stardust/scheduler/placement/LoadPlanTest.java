@@ -5,16 +5,16 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.cluster.kv.Op;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.registry.Op;
 import dev.stardust.scheduler.TestCluster;
-import dev.stardust.vm.catalog.ClusterSetting;
-import dev.stardust.vm.catalog.CpuUseEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.MemoryUseEntry;
-import dev.stardust.vm.catalog.MoveEntry;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
+import dev.stardust.vm.state.ClusterSetting;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.CpuUseEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.MemoryUseEntry;
+import dev.stardust.vm.state.MoveEntry;
+import dev.stardust.vm.state.Placement;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -42,18 +42,18 @@ class LoadPlanTest {
     }
 
     private List<RebalancePlan.Step> plan(boolean packs) {
-        Picture picture = cluster.picture();
-        List<RebalancePlan.Candidate> vms = new TreeMap<>(picture.vms())
+        ClusterState state = cluster.clusterState();
+        List<RebalancePlan.Candidate> vms = new TreeMap<>(state.vms())
                 .entrySet().stream()
                         .map(vm -> new RebalancePlan.Candidate(
-                                Demand.leaving(picture, vm.getValue(), ""),
-                                picture.placed(vm.getKey()).host(),
+                                PlacementRequest.leaving(state, vm.getValue(), ""),
+                                state.placed(vm.getKey()).host(),
                                 bytes,
                                 movedRecently.contains(vm.getKey()),
                                 any -> bytes,
                                 1))
                         .toList();
-        return RebalancePlan.of(HostView.of(picture), vms, 100, packs);
+        return RebalancePlan.of(HostView.of(state), vms, 100, packs);
     }
 
     private List<String> moves(boolean packs) {
@@ -61,11 +61,11 @@ class LoadPlanTest {
     }
 
     private List<Decision> place(int count) {
-        Picture picture = cluster.picture();
+        ClusterState state = cluster.clusterState();
         return Placer.place(
-                HostView.of(picture),
+                HostView.of(state),
                 IntStream.range(0, count)
-                        .mapToObj(i -> Demand.of(picture, TestCluster.entry("new" + i, 64), ""))
+                        .mapToObj(i -> PlacementRequest.of(state, TestCluster.entry("new" + i, 64), ""))
                         .toList());
     }
 
@@ -186,8 +186,8 @@ class LoadPlanTest {
     }
 
     private int settle(boolean packs, String seed) {
-        Map<String, CpuUseEntry.Use> loads = cluster.picture().vms().keySet().stream()
-                .collect(Collectors.toMap(vm -> vm, vm -> CpuUseEntry.ofVm(cluster.picture(), vm)));
+        Map<String, CpuUseEntry.Use> loads = cluster.clusterState().vms().keySet().stream()
+                .collect(Collectors.toMap(vm -> vm, vm -> CpuUseEntry.ofVm(cluster.clusterState(), vm)));
         int moves = 0;
         for (List<RebalancePlan.Step> steps = plan(packs); !steps.isEmpty(); steps = plan(packs)) {
             RebalancePlan.Step step = steps.get(0);
@@ -195,7 +195,7 @@ class LoadPlanTest {
                     Kind.PLACEMENTS.put(step.vm(), new Placement(step.to(), 1)),
                     Kind.CPU_USE.put(step.to(), new CpuUseEntry(0, loads)));
             assertTrue(
-                    HostView.find(HostView.of(cluster.picture()), step.to())
+                    HostView.find(HostView.of(cluster.clusterState()), step.to())
                                     .cpus()
                                     .load()
                             <= 1,

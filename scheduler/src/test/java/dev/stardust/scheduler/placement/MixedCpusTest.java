@@ -6,28 +6,28 @@ import static org.junit.jupiter.api.Assertions.assertInstanceOf;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.cluster.kv.KvState;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.cluster.kv.Txn;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.cluster.registry.Txn;
 import dev.stardust.hypervisor.kvm.CpuFeatureSet;
-import dev.stardust.vm.actor.VmView;
-import dev.stardust.vm.catalog.ClusterSetting;
-import dev.stardust.vm.catalog.CpuBaseline;
-import dev.stardust.vm.catalog.DrainEntry;
-import dev.stardust.vm.catalog.HostEntry;
-import dev.stardust.vm.catalog.Json;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.SpecChange;
-import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.host.VmView;
+import dev.stardust.vm.machine.OfferedCpus;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.Hypervisor;
-import dev.stardust.vm.start.OfferedCpus;
+import dev.stardust.vm.state.ClusterSetting;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.CpuBaseline;
+import dev.stardust.vm.state.DrainEntry;
+import dev.stardust.vm.state.HostEntry;
+import dev.stardust.vm.state.Json;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.Placement;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.SpecChange;
+import dev.stardust.vm.state.VmEntry;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -47,7 +47,7 @@ final class MixedCpusTest {
             .boot(Boot.TEST_GUEST)
             .build();
 
-    private static Picture cluster(String baseline, String... cpus) {
+    private static ClusterState cluster(String baseline, String... cpus) {
         List<Op> ops = new ArrayList<>(List.of(
                 ClusterSetting.CPU_BASELINE.set(baseline),
                 Kind.VMS.put("web", entry(SPEC)),
@@ -76,8 +76,8 @@ final class MixedCpusTest {
                             cpus[i] == null ? null : List.of(cpus[i]),
                             null)));
         }
-        return Picture.of(
-                RegistryState.EMPTY.apply(1, 1, new Txn("all", List.of(), ops)).state());
+        return ClusterState.of(
+                KvState.EMPTY.apply(1, 1, new Txn("all", List.of(), ops)).state());
     }
 
     private static VmEntry entry(ResolvedSpec spec) {
@@ -92,25 +92,25 @@ final class MixedCpusTest {
                 new VmView("web", state, "", 1, 0, "", 0, hypervisor, null, null, true, 0).withCpuFeatures(features));
     }
 
-    private static MovePlan move(Picture picture, String state, String features) {
-        return MovePlan.of(picture, "web", guest(state, features), MovePlan.Restart.NEVER);
+    private static MovePlan move(ClusterState clusterState, String state, String features) {
+        return MovePlan.of(clusterState, "web", guest(state, features), MovePlan.Restart.NEVER);
     }
 
     private static void assertRefused(String guest, String target, String why) {
-        Picture picture = cluster("host", guest, target);
-        String text = assertThrows(ClusterException.class, () -> move(picture, "running", guest)
-                        .requireTarget(picture, "b"))
+        ClusterState clusterState = cluster("host", guest, target);
+        String text = assertThrows(ClusterException.class, () -> move(clusterState, "running", guest)
+                        .requireTarget(clusterState, "b"))
                 .getMessage();
         assertTrue(text.contains(why), text);
     }
 
     @Test
     void aMigrationGoesToAHostWithTheFeaturesThatTheGuestHasSeen() {
-        Picture picture = cluster("host", NEW, OLD, NEW);
-        assertEquals("c", move(picture, "running", NEW).chooseTarget(picture));
-        assertEquals("c", move(picture, "sleeping", NEW).chooseTarget(picture));
-        assertEquals("b", move(picture, "running", OLD).chooseTarget(picture), "it booted on the older CPU");
-        assertEquals("b", move(picture, "stopped", NEW).chooseTarget(picture));
+        ClusterState clusterState = cluster("host", NEW, OLD, NEW);
+        assertEquals("c", move(clusterState, "running", NEW).chooseTarget(clusterState));
+        assertEquals("c", move(clusterState, "sleeping", NEW).chooseTarget(clusterState));
+        assertEquals("b", move(clusterState, "running", OLD).chooseTarget(clusterState), "it booted on the older CPU");
+        assertEquals("b", move(clusterState, "stopped", NEW).chooseTarget(clusterState));
     }
 
     @Test
@@ -122,21 +122,21 @@ final class MixedCpusTest {
 
     @Test
     void guestsAndHostsOfOlderVersionsAreLeftToTheTarget() {
-        Picture picture = cluster("host", NEW, OLD, null);
-        assertDoesNotThrow(() -> move(picture, "running", null).requireTarget(picture, "b"));
-        assertDoesNotThrow(() -> move(picture, "running", NEW).requireTarget(picture, "c"));
+        ClusterState clusterState = cluster("host", NEW, OLD, null);
+        assertDoesNotThrow(() -> move(clusterState, "running", null).requireTarget(clusterState, "b"));
+        assertDoesNotThrow(() -> move(clusterState, "running", NEW).requireTarget(clusterState, "c"));
     }
 
     @Test
     void aDrainKeepsAGuestThatFitsNowhereUnlessItMayRestartIt() {
-        Picture picture = cluster("host", NEW, OLD, OLD, OLD, NEW); // The last host is too small.
+        ClusterState clusterState = cluster("host", NEW, OLD, OLD, OLD, NEW); // The last host is too small.
         assertEquals(
-                DrainPlan.Fate.STAYS,
-                DrainPlan.of(picture, "a", guest("running", NEW), 1).get(0).fate());
+                DrainPlan.DrainStatus.STAYS,
+                DrainPlan.of(clusterState, "a", guest("running", NEW), 1).get(0).status());
         DrainEntry restarting = Json.read("{\"allowRestart\": true}", DrainEntry.class);
         assertEquals(
                 Set.of("web"),
-                new DrainPlan(picture, "a", restarting, guest("running", NEW), 1)
+                new DrainPlan(clusterState, "a", restarting, guest("running", NEW), 1)
                         .moveOf("web")
                         .orElseThrow()
                         .restarts());
@@ -157,14 +157,14 @@ final class MixedCpusTest {
         assertInstanceOf(Decision.Placed.class, place(cluster("host", OLD, OLD), bootable));
     }
 
-    private static Decision place(Picture picture, ResolvedSpec vm) {
-        return new Placer(HostView.of(picture))
-                .place(Demand.of(picture, entry(vm), "").starting(picture, vm));
+    private static Decision place(ClusterState clusterState, ResolvedSpec vm) {
+        return new Placer(HostView.of(clusterState))
+                .place(PlacementRequest.of(clusterState, entry(vm), "").starting(clusterState, vm));
     }
 
-    private static ResolvedSpec boot(ResolvedSpec vm, String host, Picture picture) {
+    private static ResolvedSpec boot(ResolvedSpec vm, String host, ClusterState clusterState) {
         CpuFeatureSet own = CpuFeatureSet.parse(host);
-        return new OfferedCpus(List.of(own)).assign(vm, own.hypervisor(), all -> CpuBaseline.limit(all, picture));
+        return new OfferedCpus(List.of(own)).assign(vm, own.hypervisor(), all -> CpuBaseline.limit(all, clusterState));
     }
 
     @Test

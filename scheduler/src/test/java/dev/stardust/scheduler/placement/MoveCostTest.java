@@ -2,15 +2,15 @@ package dev.stardust.scheduler.placement;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
-import dev.stardust.cluster.registry.Op;
+import dev.stardust.cluster.kv.Op;
 import dev.stardust.scheduler.TestCluster;
-import dev.stardust.vm.actor.LeftMemories;
-import dev.stardust.vm.catalog.ArrivalEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.vm.host.service.MigrationCache;
+import dev.stardust.vm.state.ArrivalEntry;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.Placement;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.VmEntry;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
@@ -35,18 +35,23 @@ class MoveCostTest {
     }
 
     private RebalancePlan.Step move(long nowMs) {
-        Picture picture = cluster.picture();
-        VmEntry vm = picture.vms().get("x");
+        ClusterState state = cluster.clusterState();
+        VmEntry vm = state.vms().get("x");
         RebalancePlan.Candidate candidate = new RebalancePlan.Candidate(
-                Demand.leaving(picture, vm, ""), "a", OWN_BYTES, false, MoveCost.of(picture, vm, OWN_BYTES, nowMs), 1);
-        return RebalancePlan.of(HostView.of(picture), List.of(candidate), 1).get(0);
+                PlacementRequest.leaving(state, vm, ""),
+                "a",
+                OWN_BYTES,
+                false,
+                MoveCost.of(state, vm, OWN_BYTES, nowMs),
+                1);
+        return RebalancePlan.of(HostView.of(state), List.of(candidate), 1).get(0);
     }
 
     @Test
     void aVmPrefersItsPreviousHostWhileThatHostKeepsItsMemory() {
         cluster.write(Kind.ARRIVALS.put("x", new ArrivalEntry(1, "", null, null, "d", 0L)));
         assertEquals(List.of("d", OWN_BYTES / 5), List.of(move(1).to(), move(1).bytes()));
-        assertEquals(OWN_BYTES, move(LeftMemories.LIFE.toMillis()).bytes());
+        assertEquals(OWN_BYTES, move(MigrationCache.LIFE.toMillis()).bytes());
         cluster.write(Kind.PLACEMENTS.put("x", new Placement("a", 2)));
         assertEquals(OWN_BYTES, move(1).bytes(), "the VM has moved again since");
     }

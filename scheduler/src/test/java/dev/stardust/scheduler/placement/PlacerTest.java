@@ -3,9 +3,9 @@ package dev.stardust.scheduler.placement;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.vm.catalog.HostState;
 import dev.stardust.vm.spec.DeploymentSpec;
-import dev.stardust.vm.spec.Rules;
+import dev.stardust.vm.spec.RunPolicy;
+import dev.stardust.vm.state.HostState;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -38,15 +38,15 @@ final class PlacerTest {
                 HostCpus.UNKNOWN);
     }
 
-    private static Demand demand(String vm, int memoryMib) {
-        return new Demand(
+    private static PlacementRequest demand(String vm, int memoryMib) {
+        return new PlacementRequest(
                 vm,
                 host -> memoryMib,
                 "",
                 "",
                 "web",
                 Set.of(),
-                Rules.NONE,
+                RunPolicy.NONE,
                 Map.of(),
                 Set.of(),
                 any -> Optional.empty(),
@@ -71,14 +71,14 @@ final class PlacerTest {
                 false,
                 false,
                 HostCpus.UNKNOWN);
-        Demand demand = new Demand(
+        PlacementRequest demand = new PlacementRequest(
                 "x",
                 host -> 10,
                 "",
                 "qemu",
                 "",
                 Set.of(),
-                Rules.NONE,
+                RunPolicy.NONE,
                 Map.of(),
                 Set.of(),
                 any -> Optional.empty(),
@@ -92,7 +92,7 @@ final class PlacerTest {
     @Test
     void sixVmsOfOneGroupSpreadTwoToAHost() {
         List<HostView> hosts = List.of(host("a", true, 4096, 0), host("b", true, 8192, 0), host("c", true, 4096, 0));
-        List<Demand> demands = new ArrayList<>();
+        List<PlacementRequest> demands = new ArrayList<>();
         for (int i = 0; i < 6; i++) {
             demands.add(demand("vm-" + i, 128));
         }
@@ -106,7 +106,7 @@ final class PlacerTest {
     @Test
     void aDeadHostGetsNothing() {
         List<HostView> hosts = List.of(host("a", false, 4096, 0), host("b", true, 256, 0));
-        Demand demand = demand("x", 128);
+        PlacementRequest demand = demand("x", 128);
         assertEquals(List.of(new Decision.Placed(demand, "b")), Placer.place(hosts, List.of(demand)));
     }
 
@@ -135,14 +135,14 @@ final class PlacerTest {
     @Test
     void aPinnedVmGoesToItsHostOrNowhere() {
         List<HostView> hosts = List.of(host("a", true, 4096, 0), host("b", true, 4096, 4000));
-        Demand pinned = new Demand(
+        PlacementRequest pinned = new PlacementRequest(
                 "x",
                 host -> 50,
                 "node-b",
                 "",
                 "",
                 Set.of(),
-                Rules.NONE,
+                RunPolicy.NONE,
                 Map.of(),
                 Set.of(),
                 any -> Optional.empty(),
@@ -151,14 +151,14 @@ final class PlacerTest {
         assertTrue(
                 Placer.place(
                                         hosts,
-                                        List.of(new Demand(
+                                        List.of(new PlacementRequest(
                                                 "x",
                                                 host -> 500,
                                                 "node-b",
                                                 "",
                                                 "",
                                                 Set.of(),
-                                                Rules.NONE,
+                                                RunPolicy.NONE,
                                                 Map.of(),
                                                 Set.of(),
                                                 any -> Optional.empty(),
@@ -175,7 +175,7 @@ final class PlacerTest {
         for (int i = 0; i < capacities.size(); i++) {
             hosts.add(host("h" + i, true, capacities.get(i), 0));
         }
-        List<Demand> demands = new ArrayList<>();
+        List<PlacementRequest> demands = new ArrayList<>();
         for (int i = 0; i < sizes.size(); i++) {
             demands.add(demand("vm-" + i, sizes.get(i)));
         }
@@ -213,13 +213,14 @@ final class PlacerTest {
                         false,
                         HostCpus.UNKNOWN))
                 .toList();
-        List<Demand> demands = new ArrayList<>();
+        List<PlacementRequest> demands = new ArrayList<>();
         for (String placement : placements) {
-            Rules rules = DeploymentSpec.parse("d.yaml", "{name: d, vms: [{name: x, placement: {" + placement + "}}]}")
+            RunPolicy rules = DeploymentSpec.parse(
+                            "d.yaml", "{name: d, vms: [{name: x, placement: {" + placement + "}}]}")
                     .vms()
                     .get(0)
                     .rules();
-            demands.add(new Demand(
+            demands.add(new PlacementRequest(
                     "vm" + demands.size(),
                     host -> 200,
                     "",

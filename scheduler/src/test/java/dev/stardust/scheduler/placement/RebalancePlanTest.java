@@ -3,8 +3,8 @@ package dev.stardust.scheduler.placement;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.vm.catalog.HostState;
-import dev.stardust.vm.spec.Rules;
+import dev.stardust.vm.spec.RunPolicy;
+import dev.stardust.vm.state.HostState;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -34,18 +34,18 @@ final class RebalancePlanTest {
                 HostCpus.UNKNOWN);
     }
 
-    private static Demand vm(
+    private static PlacementRequest vm(
             String name, int mib, String group, Map<String, String> require, Map<String, String> prefer) {
-        return new Demand(
+        return new PlacementRequest(
                 name,
                 host -> mib,
                 "",
                 "",
                 group,
                 Set.of(),
-                Rules.builder()
-                        .restart(Rules.Restart.NEVER)
-                        .from(Rules.Origin.IMAGE)
+                RunPolicy.builder()
+                        .restart(RunPolicy.Restart.NEVER)
+                        .from(RunPolicy.Origin.IMAGE)
                         .require(require)
                         .prefer(prefer)
                         .build(),
@@ -62,9 +62,9 @@ final class RebalancePlanTest {
         return List.copyOf(hosts.values());
     }
 
-    private static Map<String, String> blocked(List<HostView> empty, Demand... onA) {
+    private static Map<String, String> blocked(List<HostView> empty, PlacementRequest... onA) {
         Map<String, RebalancePlan.Candidate> vms = new TreeMap<>();
-        for (Demand vm : onA) {
+        for (PlacementRequest vm : onA) {
             vms.put(vm.vm(), new RebalancePlan.Candidate(vm, "a", 0));
         }
         List<HostView> hosts = loaded(empty, vms.values());
@@ -148,7 +148,7 @@ final class RebalancePlanTest {
         for (int i = random.nextInt(30); i > 0; i--) {
             int mib = 64 << random.nextInt(4);
             Map<String, String> zone = Map.of("zone", "z" + random.nextInt(2));
-            Demand demand = vm(
+            PlacementRequest demand = vm(
                     "vm" + i,
                     mib,
                     random.nextInt(3) == 0 ? "g" + random.nextInt(2) : "",

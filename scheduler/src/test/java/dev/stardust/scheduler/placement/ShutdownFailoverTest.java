@@ -3,27 +3,27 @@ package dev.stardust.scheduler.placement;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 
+import dev.stardust.cluster.kv.Change;
+import dev.stardust.cluster.kv.KvState;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.cluster.kv.Txn;
 import dev.stardust.cluster.membership.HostAddress;
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.cluster.registry.Txn;
-import dev.stardust.vm.catalog.DiskReplicas;
-import dev.stardust.vm.catalog.GuardEntry;
-import dev.stardust.vm.catalog.HostEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
-import dev.stardust.vm.catalog.ReplicaEntry;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.ShutdownEntry;
-import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.DiskLimit;
-import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.Hypervisor;
-import dev.stardust.vm.spec.Rules;
+import dev.stardust.vm.spec.MachineOptions;
+import dev.stardust.vm.spec.RunPolicy;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.DiskReplicas;
+import dev.stardust.vm.state.GuardEntry;
+import dev.stardust.vm.state.HostEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.Placement;
+import dev.stardust.vm.state.ReplicaEntry;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.ShutdownEntry;
+import dev.stardust.vm.state.VmEntry;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -44,7 +44,7 @@ final class ShutdownFailoverTest {
 
     private static ResolvedSpec spec(String name, boolean readOnly, String durability) {
         List<ResolvedSpec.Disk> disks = List.of(new ResolvedSpec.Disk(MANIFEST, readOnly, DiskLimit.NONE));
-        Extras extras = Extras.builder().durability(durability).build();
+        MachineOptions extras = MachineOptions.builder().durability(durability).build();
         return ResolvedSpec.builder()
                 .name(name)
                 .memoryMib(64)
@@ -58,20 +58,22 @@ final class ShutdownFailoverTest {
                 .build();
     }
 
-    private static RegistryState state(Op... changes) {
+    private static KvState state(Op... changes) {
         List<Op> ops = new ArrayList<>(List.of(
                 host("source"),
                 host("target"),
                 Kind.ALIVE.put("target", "boot"),
                 Kind.REPLICAS.put(DiskReplicas.name(REPLICATED, 0), ReplicaEntry.of("source", MANIFEST))));
-        Rules always =
-                Rules.builder().restart(Rules.Restart.ALWAYS).fromImage(true).build();
+        RunPolicy always = RunPolicy.builder()
+                .restart(RunPolicy.Restart.ALWAYS)
+                .fromImage(true)
+                .build();
         for (ResolvedSpec vm : List.of(REPLICATED, spec("local", false, null), spec("read-only", true, null))) {
             ops.add(Kind.VMS.put(vm.name(), VmEntry.builder().spec(vm).build().under(always)));
             ops.add(Kind.PLACEMENTS.put(vm.name(), PLACE));
             ops.add(Kind.GUARDS.put(vm.name(), new GuardEntry(PLACE, false)));
         }
-        return RegistryState.EMPTY
+        return KvState.EMPTY
                 .apply(1, 1, new Txn("all", List.of(), ops))
                 .state()
                 .apply(1, 2, new Txn("changes", List.of(), List.of(changes)))
@@ -84,7 +86,7 @@ final class ShutdownFailoverTest {
     }
 
     private static Set<String> failingOver(Op... changes) {
-        return FailoverPlan.of(Picture.of(state(changes)), Instant.EPOCH).stream()
+        return FailoverPlan.of(ClusterState.of(state(changes)), Instant.EPOCH).stream()
                 .filter(step -> step.to().equals("target"))
                 .map(FailoverPlan.Step::vm)
                 .collect(Collectors.toSet());
@@ -115,13 +117,13 @@ final class ShutdownFailoverTest {
 
     @Test
     void cancellingTheShutdownStopsAPlannedFailover() {
-        Picture picture = Picture.of(state(STOPPED));
-        Change<?> failover = FailoverPlan.change(picture, FailoverPlan.of(picture, Instant.EPOCH), 1);
-        RegistryState cancelled = state(STOPPED)
+        ClusterState state = ClusterState.of(state(STOPPED));
+        Change<?> failover = FailoverPlan.change(state, FailoverPlan.of(state, Instant.EPOCH), 1);
+        KvState cancelled = state(STOPPED)
                 .apply(1, 3, new Txn("ready", List.of(), List.of(Kind.SHUTDOWNS.delete("source"))))
                 .state();
         Txn txn = new Txn("failover", failover.when(), failover.then());
-        assertFalse(Picture.of(state(STOPPED).apply(1, 4, txn).state()).isOn("replicated", "source"));
-        assertFalse(Picture.of(cancelled.apply(1, 4, txn).state()).isOn("replicated", "target"));
+        assertFalse(ClusterState.of(state(STOPPED).apply(1, 4, txn).state()).isOn("replicated", "source"));
+        assertFalse(ClusterState.of(cancelled.apply(1, 4, txn).state()).isOn("replicated", "target"));
     }
 }

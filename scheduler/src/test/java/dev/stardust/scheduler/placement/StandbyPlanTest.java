@@ -3,9 +3,9 @@ package dev.stardust.scheduler.placement;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.stardust.scheduler.TestCluster;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.MirrorEntry;
-import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.MirrorEntry;
+import dev.stardust.vm.state.VolumeEntry;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
@@ -29,7 +29,7 @@ class StandbyPlanTest {
     }
 
     private static Set<String> plan(TestCluster cluster, MirrorEntry entry, String... overdue) {
-        return Set.copyOf(StandbyPlan.of(cluster.picture(), "data", entry, Set.of(overdue))
+        return Set.copyOf(StandbyPlan.of(cluster.clusterState(), "data", entry, Set.of(overdue))
                 .hosts());
     }
 
@@ -94,9 +94,9 @@ class StandbyPlanTest {
     @Test
     void aVolumeDependsOnItsLastTwoGoodCopies() {
         TestCluster cluster = cluster("a", "b", "c").write(Kind.MIRRORS.put("data", inSyncOn("a", "b", "c")));
-        assertEquals(List.of(), StandbyPlan.dependingOn(cluster.picture(), "b"));
+        assertEquals(List.of(), StandbyPlan.dependingOn(cluster.clusterState(), "b"));
 
         cluster.write(Kind.ALIVE.delete("c"));
-        assertEquals(List.of("data"), StandbyPlan.dependingOn(cluster.picture(), "b"));
+        assertEquals(List.of("data"), StandbyPlan.dependingOn(cluster.clusterState(), "b"));
     }
 }

@@ -5,28 +5,28 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.sun.management.ThreadMXBean;
+import dev.stardust.cluster.kv.MemoryLeader;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.cluster.kv.Txn;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.registry.MemoryLeader;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.Txn;
 import dev.stardust.scheduler.TestCluster;
-import dev.stardust.scheduler.actor.Deploy;
-import dev.stardust.scheduler.actor.DeployOptions;
-import dev.stardust.vm.catalog.AddressEntry;
-import dev.stardust.vm.catalog.ArrivalEntry;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.ClusterSetting;
-import dev.stardust.vm.catalog.CpuUseEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.MemoryUseEntry;
-import dev.stardust.vm.catalog.MoveEntry;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
-import dev.stardust.vm.catalog.ResizeEntry;
-import dev.stardust.vm.catalog.Revision;
-import dev.stardust.vm.catalog.RolloutEntry;
-import dev.stardust.vm.catalog.VmEntry;
-import dev.stardust.vm.catalog.VolumeEntry;
+import dev.stardust.scheduler.request.DeployOptions;
+import dev.stardust.scheduler.rollout.Deploy;
+import dev.stardust.vm.state.AddressEntry;
+import dev.stardust.vm.state.ArrivalEntry;
+import dev.stardust.vm.state.ClusterSetting;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.CpuUseEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.MemoryUseEntry;
+import dev.stardust.vm.state.MoveEntry;
+import dev.stardust.vm.state.Placement;
+import dev.stardust.vm.state.ResizeEntry;
+import dev.stardust.vm.state.Revision;
+import dev.stardust.vm.state.RolloutEntry;
+import dev.stardust.vm.state.StateCache;
+import dev.stardust.vm.state.VmEntry;
+import dev.stardust.vm.state.VolumeEntry;
 import java.lang.management.ManagementFactory;
 import java.util.List;
 import java.util.Map;
@@ -102,42 +102,42 @@ class VmIndexTest {
                                 host,
                                 new TestCluster()
                                         .host(host, 2, 512 << random.nextInt(3))
-                                        .picture()
+                                        .clusterState()
                                         .hosts()
                                         .get(host));
                 };
         return random.nextInt(5) == 0 ? new Op.Delete(put.key()) : put;
     }
 
-    private static List<Object> scanned(Picture picture, String host) {
-        boolean overcommits = Overcommit.appliesTo(picture, host);
-        MemoryUseEntry use = overcommits ? picture.all(Kind.MEMORY_USE).get(host) : null;
-        int usedMib = (overcommits ? picture.hosts().get(host).memoryMib() * 15 / 100 : 0)
-                + (use == null ? 0 : use.usedMib());
+    private static List<Object> scanned(ClusterState state, String host) {
+        boolean overcommits = Overcommit.appliesTo(state, host);
+        MemoryUseEntry use = overcommits ? state.all(Kind.MEMORY_USE).get(host) : null;
+        int usedMib =
+                (overcommits ? state.hosts().get(host).memoryMib() * 15 / 100 : 0) + (use == null ? 0 : use.usedMib());
         int count = 0;
-        CpuNeed cpus = new CpuNeed(0, CpuUseEntry.of(picture, host).other());
+        CpuNeed cpus = new CpuNeed(0, CpuUseEntry.of(state, host).other());
         Map<String, Integer> groups = new TreeMap<>();
-        for (VmEntry vm : picture.vms().values()) {
+        for (VmEntry vm : state.vms().values()) {
             String name = vm.spec().name();
-            boolean here = picture.isOn(name, host);
+            boolean here = state.isOn(name, host);
             if (!here
-                    && !(picture.placements().containsKey(name)
-                            && picture.goingTo(name).equals(Optional.of(host)))) {
+                    && !(state.placements().containsKey(name)
+                            && state.goingTo(name).equals(Optional.of(host)))) {
                 continue;
             }
             if (here && use == null) {
-                usedMib += picture.reservedMib(vm, host);
-            } else if (!here || picture.revisionOf(Kind.PLACEMENTS, name) > use.revision()) {
-                usedMib += Overcommit.needMib(picture, vm, host);
+                usedMib += state.reservedMib(vm, host);
+            } else if (!here || state.revisionOf(Kind.PLACEMENTS, name) > use.revision()) {
+                usedMib += Overcommit.needMib(state, vm, host);
             }
             count += here ? 1 : 0;
             cpus = cpus.plus(new CpuNeed(
-                    picture.reservedCpus(vm), CpuUseEntry.ofVm(picture, name).wanted()));
+                    state.reservedCpus(vm), CpuUseEntry.ofVm(state, name).wanted()));
             groups.merge(vm.group(), 1, Integer::sum);
         }
         groups.remove("");
-        Set<String> volumes = picture.volumes().keySet().stream()
-                .filter(volume -> picture.volumes().get(volume).host().equals(host))
+        Set<String> volumes = state.volumes().keySet().stream()
+                .filter(volume -> state.volumes().get(volume).host().equals(host))
                 .collect(Collectors.toSet());
         return List.of(usedMib, count, cpus, groups, volumes);
     }
@@ -149,18 +149,18 @@ class VmIndexTest {
             TestCluster start = new TestCluster();
             HOSTS.forEach(host -> start.host(host, 2, 1024));
             MemoryLeader store = new MemoryLeader(start.state(), 1);
-            Catalog catalog = Catalog.of(store);
+            StateCache stateCache = StateCache.of(store);
             for (int step = 0; step < 80; step++) {
                 List<Op> ops = Stream.generate(() -> anyOp(random, store.now().revision()))
                         .limit(1 + random.nextInt(4))
                         .toList();
                 store.commit(new Txn("t" + step, List.of(), ops));
-                Picture picture = catalog.now();
+                ClusterState state = stateCache.now();
                 String where = "seed " + seed + ", step " + step;
-                assertEquals(Picture.of(store.now()).index(), picture.index(), where);
-                for (HostView host : HostView.of(picture)) {
+                assertEquals(ClusterState.of(store.now()).index(), state.index(), where);
+                for (HostView host : HostView.of(state)) {
                     assertEquals(
-                            scanned(picture, host.id()),
+                            scanned(state, host.id()),
                             List.of(host.usedMib(), host.vms(), host.cpus().taken(), host.groups(), host.volumes()),
                             where);
                 }
@@ -173,13 +173,12 @@ class VmIndexTest {
         TestCluster cluster = new TestCluster().host("a", 2, 1024).vm("x", "a", 64);
         cluster.write(new Op.Put(
                 "vms/x", "{\"spec\":{\"name\":\"x\",\"memoryMib\":64,\"cpus\":1,\"disks\":[]},\"deployment\":\"\"}"));
-        Picture picture = cluster.picture();
+        ClusterState state = cluster.clusterState();
         String why =
-                assertThrows(ClusterException.class, () -> HostView.of(picture)).getMessage();
+                assertThrows(ClusterException.class, () -> HostView.of(state)).getMessage();
         assertTrue(why.contains("incomplete entry for VM x"), why);
         assertEquals(
-                0,
-                HostView.of(picture.with(List.of(Kind.VMS.delete("x")))).get(0).vms());
+                0, HostView.of(state.with(List.of(Kind.VMS.delete("x")))).get(0).vms());
     }
 
     /** Counts allocated bytes, which unlike time do not depend on the machine's load. */
@@ -196,7 +195,7 @@ class VmIndexTest {
                             Kind.ADDRESSES.put(
                                     "v" + i, new AddressEntry("10.212." + (9 + i / 256) + "." + i % 256, null)));
         }
-        Picture picture = cluster.picture();
+        ClusterState state = cluster.clusterState();
         Deploy deploy = Deploy.of(
                 "new",
                 List.of(TestCluster.mounting(TestCluster.replica("new", "new", 8), "fresh", false)),
@@ -206,7 +205,7 @@ class VmIndexTest {
         long least = Long.MAX_VALUE;
         for (int round = 0; round < 5; round++) {
             long before = threads.getCurrentThreadAllocatedBytes();
-            Object unused = deploy.plan(picture);
+            Object unused = deploy.plan(state);
             least = Math.min(least, threads.getCurrentThreadAllocatedBytes() - before);
         }
         return least;

@@ -4,22 +4,22 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.cluster.kv.Op;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.registry.Op;
 import dev.stardust.cluster.ring.Zones;
 import dev.stardust.scheduler.TestCluster;
-import dev.stardust.scheduler.actor.DeployOptions;
-import dev.stardust.scheduler.actor.DeploymentPlan;
-import dev.stardust.scheduler.actor.VmChange;
-import dev.stardust.vm.actor.VmView;
-import dev.stardust.vm.catalog.ClusterSetting;
-import dev.stardust.vm.catalog.GuardEntry;
-import dev.stardust.vm.catalog.HostLabels;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
-import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.scheduler.request.DeployOptions;
+import dev.stardust.scheduler.request.VmChange;
+import dev.stardust.scheduler.rollout.DeploymentPlan;
+import dev.stardust.vm.host.VmView;
+import dev.stardust.vm.state.ClusterSetting;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.GuardEntry;
+import dev.stardust.vm.state.HostLabels;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.Placement;
+import dev.stardust.vm.state.VmEntry;
 import java.time.Instant;
 import java.util.Collections;
 import java.util.List;
@@ -49,7 +49,7 @@ class ZonesTest {
         List<VmEntry> vms = IntStream.rangeClosed(1, count)
                 .mapToObj(i -> replica(i, memoryMib))
                 .toList();
-        return DeploymentPlan.of(cluster.picture(), "web", vms, DeployOptions.CAREFUL).changes().stream()
+        return DeploymentPlan.of(cluster.clusterState(), "web", vms, DeployOptions.CAREFUL).changes().stream()
                 .map(VmChange::host)
                 .toList();
     }
@@ -79,7 +79,7 @@ class ZonesTest {
         VmView view = new VmView("web-2", "running", "", 1, 0, "", 0, "", null, null, false, 0);
         assertEquals(
                 "b2",
-                DrainPlan.of(withReplicaOnB1().picture(), "b1", Map.of("web-2", view), 0)
+                DrainPlan.of(withReplicaOnB1().clusterState(), "b1", Map.of("web-2", view), 0)
                         .get(0)
                         .to());
     }
@@ -92,7 +92,8 @@ class ZonesTest {
                         Kind.FENCED.put("b1", true),
                         Kind.GUARDS.put("web-2", new GuardEntry(new Placement("b1", 1), false)));
         assertEquals(
-                "b2", FailoverPlan.of(cluster.picture(), Instant.EPOCH).get(0).to());
+                "b2",
+                FailoverPlan.of(cluster.clusterState(), Instant.EPOCH).get(0).to());
     }
 
     @Test
@@ -109,40 +110,40 @@ class ZonesTest {
                         TestCluster.replica("v" + i, "g" + random.nextInt(2), 16 + random.nextInt(64)),
                         hosts.get(random.nextInt(1 + random.nextInt(hosts.size()))));
             }
-            Picture picture = cluster.write(ClusterSetting.REBALANCE.set(seed % 2 == 0 ? "pack" : "on"))
-                    .picture();
+            ClusterState state = cluster.write(ClusterSetting.REBALANCE.set(seed % 2 == 0 ? "pack" : "on"))
+                    .clusterState();
             for (int round = 0; ; round++) {
                 assertTrue(round < 5 * count, "seed " + seed + " does not come to rest");
-                List<Op> moves = rebalance(picture, 1 + random.nextInt(3));
+                List<Op> moves = rebalance(state, 1 + random.nextInt(3));
                 if (moves.isEmpty()) {
                     break;
                 }
-                picture = picture.with(moves);
+                state = state.with(moves);
             }
-            assertSpread(picture, "g0", seed);
-            assertSpread(picture, "g1", seed);
+            assertSpread(state, "g0", seed);
+            assertSpread(state, "g1", seed);
         }
     }
 
-    private static List<Op> rebalance(Picture picture, int most) {
-        List<RebalancePlan.Candidate> vms = picture.vms().values().stream()
+    private static List<Op> rebalance(ClusterState state, int most) {
+        List<RebalancePlan.Candidate> vms = state.vms().values().stream()
                 .map(vm -> new RebalancePlan.Candidate(
-                        Demand.leaving(picture, vm, ""),
-                        picture.placed(vm.spec().name()).host(),
+                        PlacementRequest.leaving(state, vm, ""),
+                        state.placed(vm.spec().name()).host(),
                         0))
                 .toList();
         return RebalancePlan.of(
-                        HostView.of(picture),
+                        HostView.of(state),
                         vms,
                         most,
-                        ClusterSetting.REBALANCE.in(picture).equals("pack"))
+                        ClusterSetting.REBALANCE.in(state).equals("pack"))
                 .stream()
                 .map(move -> Kind.PLACEMENTS.put(move.vm(), new Placement(move.to(), 2)))
                 .toList();
     }
 
-    private static void assertSpread(Picture picture, String group, long seed) {
-        Map<String, Integer> zones = HostView.of(picture).stream()
+    private static void assertSpread(ClusterState state, String group, long seed) {
+        Map<String, Integer> zones = HostView.of(state).stream()
                 .collect(Collectors.toMap(HostView::zone, host -> host.members(group), Integer::sum));
         assertTrue(
                 Collections.max(zones.values()) - Collections.min(zones.values()) <= 1, "seed " + seed + ": " + zones);
@@ -151,7 +152,7 @@ class ZonesTest {
     @Test
     void votersMoveToEmptierZonesButTheLeaderKeepsItsVote() {
         Zones zones =
-                HostLabels.zones(cluster("a1", "a2", "a3", "b1", "b2", "c1").picture());
+                HostLabels.zones(cluster("a1", "a2", "a3", "b1", "b2", "c1").clusterState());
         assertEquals(
                 Optional.of(new VoterPlan.Swap("a2", "b1")),
                 VoterPlan.next(List.of("a1", "a2", "a3"), List.of("b1", "b2", "c1"), zones, "a1"));
@@ -170,20 +171,20 @@ class ZonesTest {
 
     @Test
     void aLossStrandsOnlyVmsThatCanFailOverAndFitNowhere() {
-        Picture picture = cluster("a1", "a2", "b1")
+        ClusterState state = cluster("a1", "a2", "b1")
                 .vm(replica(1, 400), "a1")
                 .vm(replica(2, 400), "a2")
                 .vm("plain", "b1", 400)
-                .picture();
-        assertEquals(List.of(), LossPlan.of(picture, LossPlan.Scope.HOST));
+                .clusterState();
+        assertEquals(List.of(), LossPlan.of(state, LossPlan.Scope.HOST));
         assertEquals(
                 List.of("the loss of zone a would leave no capacity for web-2 (403 MiB)"),
-                LossPlan.of(picture, LossPlan.Scope.ZONE).stream()
+                LossPlan.of(state, LossPlan.Scope.ZONE).stream()
                         .map(LossPlan.Shortfall::text)
                         .toList());
         List<String> voters = List.of("a1", "a2", "b1");
-        assertEquals(Optional.empty(), LossPlan.holdingMajority(picture, LossPlan.Scope.HOST, voters));
-        assertEquals(Optional.of("zone a"), LossPlan.holdingMajority(picture, LossPlan.Scope.ZONE, voters));
+        assertEquals(Optional.empty(), LossPlan.holdingMajority(state, LossPlan.Scope.HOST, voters));
+        assertEquals(Optional.of("zone a"), LossPlan.holdingMajority(state, LossPlan.Scope.ZONE, voters));
     }
 
     @Test

@@ -5,18 +5,18 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.scheduler.TestCluster;
-import dev.stardust.scheduler.placement.Demand;
 import dev.stardust.scheduler.placement.HostView;
 import dev.stardust.scheduler.placement.Overcommit;
-import dev.stardust.vm.actor.VmState;
-import dev.stardust.vm.actor.VmView;
-import dev.stardust.vm.catalog.ClusterSetting;
-import dev.stardust.vm.catalog.HostEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.MemoryUseEntry;
-import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.scheduler.placement.PlacementRequest;
+import dev.stardust.vm.host.VmState;
+import dev.stardust.vm.host.VmView;
 import dev.stardust.vm.memory.MemoryMeter;
 import dev.stardust.vm.memory.VmMemory;
+import dev.stardust.vm.state.ClusterSetting;
+import dev.stardust.vm.state.HostEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.MemoryUseEntry;
+import dev.stardust.vm.state.VmEntry;
 import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -46,7 +46,7 @@ class UseReportTest {
                 ? MemoryMeter.Sample.NONE
                 : new MemoryMeter.Sample(usedMib << 20, Map.of("x", new VmMemory(usedMib << 20, 1 << 30)));
         VmView view = new VmView("x", vmState.label(), "", 1, 0, "", 0, "", null, null, false, 0);
-        MemoryUseEntry entry = UseReport.of(cluster.picture(), "a", sample, Map.of("x", view), shortage, ageMs);
+        MemoryUseEntry entry = UseReport.of(cluster.clusterState(), "a", sample, Map.of("x", view), shortage, ageMs);
         cluster.write(Kind.MEMORY_USE.put("a", entry));
         return entry;
     }
@@ -56,7 +56,7 @@ class UseReportTest {
     }
 
     private HostView host() {
-        return HostView.of(cluster.picture()).get(0);
+        return HostView.of(cluster.clusterState()).get(0);
     }
 
     @Test
@@ -92,13 +92,13 @@ class UseReportTest {
         cluster.host("b", 2, HOST_MIB, HostEntry.LEVEL);
 
         settledAt(300);
-        assertEquals(300, Overcommit.needMib(cluster.picture(), vm("x"), "b"));
+        assertEquals(300, Overcommit.needMib(cluster.clusterState(), vm("x"), "b"));
     }
 
     @Test
     void aShortageRefusesNewVmsWithTheReason() {
         report(VmState.RUNNING, 10, 0, "the machine is full");
-        assertTrue(host().obstacle(Demand.of(cluster.picture(), vm("y"), ""))
+        assertTrue(host().obstacle(PlacementRequest.of(cluster.clusterState(), vm("y"), ""))
                 .orElseThrow()
                 .startsWith("is short of memory (the machine is full"));
     }

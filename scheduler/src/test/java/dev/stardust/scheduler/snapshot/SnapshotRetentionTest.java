@@ -6,23 +6,23 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.cluster.kv.KvState;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.cluster.kv.Txn;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.cluster.registry.Txn;
 import dev.stardust.scheduler.placement.FailoverPlan;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.SnapshotEntry;
-import dev.stardust.vm.catalog.VmEntry;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
-import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.Hypervisor;
-import dev.stardust.vm.spec.Keeping;
-import dev.stardust.vm.spec.Rules;
+import dev.stardust.vm.spec.MachineOptions;
+import dev.stardust.vm.spec.RunPolicy;
+import dev.stardust.vm.spec.SnapshotOptions;
 import dev.stardust.vm.spec.SnapshotPolicy;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.SnapshotEntry;
+import dev.stardust.vm.state.VmEntry;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -35,7 +35,7 @@ import org.junit.jupiter.api.function.Executable;
 final class SnapshotRetentionTest {
     private static final Instant NOW = Instant.ofEpochSecond(100);
 
-    private RegistryState state = RegistryState.EMPTY;
+    private KvState state = KvState.EMPTY;
 
     private static ResolvedSpec spec(String id) {
         return ResolvedSpec.builder()
@@ -45,7 +45,7 @@ final class SnapshotRetentionTest {
                 .boot(Boot.TEST_GUEST)
                 .disks(List.of())
                 .networks(List.of())
-                .extras(Extras.NONE)
+                .extras(MachineOptions.NONE)
                 .memory("memory")
                 .state("state")
                 .spread("")
@@ -66,14 +66,14 @@ final class SnapshotRetentionTest {
                         .build());
     }
 
-    private Picture apply(List<Op> ops) {
+    private ClusterState apply(List<Op> ops) {
         long index = state.index() + 1;
         state = state.apply(1, index, new Txn("txn-" + index, List.of(), ops)).state();
-        return picture();
+        return clusterState();
     }
 
-    private Picture picture() {
-        return Picture.of(state);
+    private ClusterState clusterState() {
+        return ClusterState.of(state);
     }
 
     private static void assertRefused(String words, Executable change) {
@@ -84,15 +84,15 @@ final class SnapshotRetentionTest {
     /** The VM keeps one scheduled snapshot, and was restored to web-3. An earlier VM left web-1. */
     @BeforeEach
     void aVmThatFailsOverFromAnOlderSnapshot() {
-        Rules rules = Rules.builder()
-                .restart(Rules.Restart.ALWAYS)
-                .from(Rules.Origin.SNAPSHOT)
+        RunPolicy rules = RunPolicy.builder()
+                .restart(RunPolicy.Restart.ALWAYS)
+                .from(RunPolicy.Origin.SNAPSHOT)
                 .build();
         VmEntry vm = VmEntry.builder()
                 .spec(spec("present"))
                 .build()
                 .under(rules)
-                .scheduled(new SnapshotPolicy(60, 1, 0, 0, Keeping.WHOLE))
+                .scheduled(new SnapshotPolicy(60, 1, 0, 0, SnapshotOptions.WHOLE))
                 .at("web-3");
         apply(List.of(
                 Kind.VMS.put("web", vm),
@@ -105,9 +105,9 @@ final class SnapshotRetentionTest {
 
     @Test
     void retentionKeepsProtectedFailoverAndEarlierVmSnapshots() {
-        assertEquals(List.of("web-4", "web-2"), SnapshotRetention.expired(picture(), "web", NOW));
-        Picture after =
-                apply(SnapshotRetention.protect(picture(), "web-4", true).then());
+        assertEquals(List.of("web-4", "web-2"), SnapshotRetention.expired(clusterState(), "web", NOW));
+        ClusterState after =
+                apply(SnapshotRetention.protect(clusterState(), "web-4", true).then());
         assertEquals(List.of("web-2"), SnapshotRetention.expired(after, "web", NOW));
         assertEquals(
                 Set.of("web-2", "web-3", "web-4", "web-5"),
@@ -116,14 +116,15 @@ final class SnapshotRetentionTest {
 
     @Test
     void theFailoverSnapshotIsRemovedOnlyByForceAndItsParentTakesOver() {
-        assertRefused("restarts from it", () -> SnapshotRetention.remove(picture(), "web-3", false));
-        Picture after = apply(SnapshotRetention.remove(picture(), "web-3", true).then());
+        assertRefused("restarts from it", () -> SnapshotRetention.remove(clusterState(), "web-3", false));
+        ClusterState after =
+                apply(SnapshotRetention.remove(clusterState(), "web-3", true).then());
         assertEquals(Optional.of("web-2"), FailoverPlan.snapshotOf(after, "web"));
     }
 
     @Test
     void detectsStateReplacedDuringSnapshot() {
-        Picture before = picture();
+        ClusterState before = clusterState();
         VmEntry vm = before.vms().get("web");
         assertTrue(replaces(before, vm.asMade().at(null)), "reset");
         assertTrue(replaces(before, vm.at("web-2")), "restore");
@@ -135,25 +136,25 @@ final class SnapshotRetentionTest {
         assertFalse(replaces(before, vm.at("web-2")), "the removal of its snapshot");
     }
 
-    private boolean replaces(Picture before, VmEntry next) {
+    private boolean replaces(ClusterState before, VmEntry next) {
         return SnapshotAncestry.wasReplaced(before, apply(List.of(Kind.VMS.put("web", next))), "web");
     }
 
     @Test
     void protectionSurvivesForceAndParentRemoval() {
-        apply(SnapshotRetention.protect(picture(), "web-5", true).then());
-        apply(SnapshotRetention.remove(picture(), "web-4", false).then());
-        assertRefused("snapshot unprotect web-5", () -> SnapshotRetention.remove(picture(), "web-5", true));
-        apply(SnapshotRetention.protect(picture(), "web-5", false).then());
-        Picture after =
-                apply(SnapshotRetention.remove(picture(), "web-5", false).then());
+        apply(SnapshotRetention.protect(clusterState(), "web-5", true).then());
+        apply(SnapshotRetention.remove(clusterState(), "web-4", false).then());
+        assertRefused("snapshot unprotect web-5", () -> SnapshotRetention.remove(clusterState(), "web-5", true));
+        apply(SnapshotRetention.protect(clusterState(), "web-5", false).then());
+        ClusterState after =
+                apply(SnapshotRetention.remove(clusterState(), "web-5", false).then());
         assertFalse(after.all(Kind.SNAPSHOTS).containsKey("web-5"));
     }
 
     @Test
     void aVmResumesTheSnapshotOfAnEarlierVmAsACopyAndKeepsItsId() {
-        VmEntry vm = picture().vms().get("web");
-        Map<String, SnapshotEntry> all = picture().all(Kind.SNAPSHOTS);
+        VmEntry vm = clusterState().vms().get("web");
+        Map<String, SnapshotEntry> all = clusterState().all(Kind.SNAPSHOTS);
         ResolvedSpec foreign = vm.back(all.get("web-1").back("web-1"), "web-1").spec();
         assertEquals("present", foreign.id());
         assertNull(foreign.itself());
@@ -181,10 +182,10 @@ final class SnapshotRetentionTest {
 
     @Test
     void failoverSkipsPartialSnapshotsAndIncrementsSkipThoseWithoutMemory() {
-        Picture after = apply(List.of(
+        ClusterState after = apply(List.of(
                 partial("memory", "newer", "web-3"),
                 partial("device", null, "memory"),
-                Kind.VMS.put("web", picture().vms().get("web").at("device"))));
+                Kind.VMS.put("web", clusterState().vms().get("web").at("device"))));
         assertEquals(Optional.of("web-3"), FailoverPlan.snapshotOf(after, "web"));
         assertEquals("newer", SnapshotAncestry.latestMemory(after, "web"));
         assertEquals(

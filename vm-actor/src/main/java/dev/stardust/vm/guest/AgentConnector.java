@@ -1,6 +1,6 @@
 package dev.stardust.vm.guest;
 
-import dev.stardust.vm.agent.GuestAgent;
+import dev.stardust.vm.guest.agent.GuestAgent;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.UnixDomainSocketAddress;
@@ -38,22 +38,22 @@ public final class AgentConnector {
     private AgentConnector() {}
 
     /** Returns whether the directory has a socket that can lead to an agent. */
-    static boolean existsIn(Path folder) {
-        return Files.exists(folder.resolve(PORT)) || Files.exists(folder.resolve(VSOCK));
+    static boolean existsIn(Path directory) {
+        return Files.exists(directory.resolve(PORT)) || Files.exists(directory.resolve(VSOCK));
     }
 
     /**
      * Connects and performs the handshake. If the agent does not respond, the connection is closed and its data is
      * discarded.
      *
-     * @param folder the VM's directory, which contains the socket
+     * @param directory the VM's directory, which contains the socket
      * @param threads executor for blocking socket calls
      */
-    public static CompletionStage<GuestAgent> connect(Path folder, String vm, Executor threads) {
+    public static CompletionStage<GuestAgent> connect(Path directory, String vm, Executor threads) {
         return CompletableFuture.supplyAsync(
                         () -> {
                             try {
-                                return open(folder);
+                                return open(directory);
                             } catch (IOException e) {
                                 throw new UncheckedIOException(e.getMessage(), e);
                             }
@@ -62,12 +62,12 @@ public final class AgentConnector {
                 .thenCompose(channel -> GuestAgent.connect(channel, vm, ANSWER_TIMEOUT_MS));
     }
 
-    private static SocketChannel open(Path folder) throws IOException {
-        Path port = folder.resolve(PORT);
+    private static SocketChannel open(Path directory) throws IOException {
+        Path port = directory.resolve(PORT);
         if (Files.exists(port)) {
             return blocking(connected(port));
         }
-        SocketChannel channel = connected(folder.resolve(VSOCK));
+        SocketChannel channel = connected(directory.resolve(VSOCK));
         try {
             requestAgentPort(channel);
             return blocking(channel);

@@ -1,8 +1,8 @@
 package dev.stardust.vm.guest;
 
 import dev.stardust.cluster.retry.RetryPolicy;
-import dev.stardust.vm.agent.ExitStatus;
-import dev.stardust.vm.agent.WorkloadStatus;
+import dev.stardust.vm.guest.agent.ExitStatus;
+import dev.stardust.vm.guest.agent.WorkloadStatus;
 import dev.stardust.vm.spec.HealthCheck;
 import java.time.Duration;
 import java.util.ArrayList;

@@ -1,6 +1,6 @@
 package dev.stardust.vm.guest;
 
-import dev.stardust.vm.agent.GuestAgent;
+import dev.stardust.vm.guest.agent.GuestAgent;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.HashMap;

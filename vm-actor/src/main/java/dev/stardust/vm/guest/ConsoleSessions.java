@@ -1,7 +1,7 @@
 package dev.stardust.vm.guest;
 
-import dev.stardust.vm.device.Console;
-import dev.stardust.vm.worker.CreateMachine;
+import dev.stardust.vm.spec.device.Console;
+import dev.stardust.vm.worker.protocol.CreateMachine;
 import java.io.IOException;
 import java.net.UnixDomainSocketAddress;
 import java.nio.ByteBuffer;

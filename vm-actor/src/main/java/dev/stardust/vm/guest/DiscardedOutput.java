@@ -1,7 +1,7 @@
 package dev.stardust.vm.guest;
 
-import dev.stardust.vm.agent.Execution;
-import dev.stardust.vm.agent.OutputListener;
+import dev.stardust.vm.guest.agent.Execution;
+import dev.stardust.vm.guest.agent.OutputListener;
 import java.nio.charset.StandardCharsets;
 
 /** Discards the output of a command in a guest, and acknowledges it so that the command never blocks. */

@@ -1,7 +1,7 @@
 package dev.stardust.vm.guest;
 
-import dev.stardust.vm.agent.GuestCommand;
-import dev.stardust.vm.agent.OutputListener;
+import dev.stardust.vm.guest.agent.GuestCommand;
+import dev.stardust.vm.guest.agent.OutputListener;
 import java.io.ByteArrayOutputStream;
 import java.util.concurrent.CompletionStage;
 

@@ -1,14 +1,14 @@
 package dev.stardust.vm.guest;
 
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.vm.agent.AgentException;
-import dev.stardust.vm.agent.Execution;
-import dev.stardust.vm.agent.GuestAgent;
-import dev.stardust.vm.agent.GuestCommand;
-import dev.stardust.vm.agent.WalRefusal;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.StartSource;
+import dev.stardust.vm.guest.agent.AgentException;
+import dev.stardust.vm.guest.agent.Execution;
+import dev.stardust.vm.guest.agent.GuestAgent;
+import dev.stardust.vm.guest.agent.GuestCommand;
+import dev.stardust.vm.guest.agent.WalRefusal;
 import dev.stardust.vm.spec.Workload;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.StartSource;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;

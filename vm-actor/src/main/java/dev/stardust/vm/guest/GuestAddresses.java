@@ -1,8 +1,8 @@
 package dev.stardust.vm.guest;
 
 import dev.stardust.chunk.manifest.Sha256;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.device.Nic;
+import dev.stardust.vm.spec.device.Nic;
+import dev.stardust.vm.state.ResolvedSpec;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HexFormat;

@@ -2,17 +2,17 @@ package dev.stardust.vm.guest;
 
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.vm.agent.AgentException;
-import dev.stardust.vm.agent.Execution;
-import dev.stardust.vm.agent.GuestAgent;
-import dev.stardust.vm.agent.GuestCommand;
-import dev.stardust.vm.agent.OutputListener;
-import dev.stardust.vm.agent.WalRefusal;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.StartSource;
-import dev.stardust.vm.driver.Capability;
+import dev.stardust.vm.guest.agent.AgentException;
+import dev.stardust.vm.guest.agent.Execution;
+import dev.stardust.vm.guest.agent.GuestAgent;
+import dev.stardust.vm.guest.agent.GuestCommand;
+import dev.stardust.vm.guest.agent.OutputListener;
+import dev.stardust.vm.guest.agent.WalRefusal;
 import dev.stardust.vm.spec.GuestSetup;
 import dev.stardust.vm.spec.Workload;
+import dev.stardust.vm.spec.driver.Capability;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.StartSource;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -375,18 +375,18 @@ public final class GuestAgents {
     }
 
     private void connect(Guest guest) {
-        Path folder = vmsDir.resolve(guest.vm);
+        Path directory = vmsDir.resolve(guest.vm);
         guest.connection++;
         // QEMU creates an agent port for every VM, even for the test guest, which has no agent.
         boolean deaf = guest.spec.hypervisor().has(Capability.AGENT_PORT) && guest.spec.isTestGuest();
-        if (deaf || (guest.spec.linux() == null && !AgentConnector.existsIn(folder))) {
+        if (deaf || (guest.spec.linux() == null && !AgentConnector.existsIn(directory))) {
             perform(guest, guest.supervisor.absent());
             return;
         }
-        CompletionStage<GuestAgent> connected = AgentConnector.connect(folder, guest.vm, threads)
+        CompletionStage<GuestAgent> connected = AgentConnector.connect(directory, guest.vm, threads)
                 .thenComposeAsync(
                         agent -> agent.awaitsBoot()
-                                ? continueBoot(guest, agent, folder)
+                                ? continueBoot(guest, agent, directory)
                                 : CompletableFuture.completedStage(agent),
                         loop);
         connected.thenAccept(agent -> loop.execute(() -> {
@@ -401,12 +401,12 @@ public final class GuestAgents {
     }
 
     /** Nothing else gets the connection of a waiting guest, because a request would become part of its cached boot. */
-    private CompletionStage<GuestAgent> continueBoot(Guest guest, GuestAgent waiting, Path folder) {
+    private CompletionStage<GuestAgent> continueBoot(Guest guest, GuestAgent waiting, Path directory) {
         GuestAddresses network = guest.network;
         return boots.kernelBooted(guest.spec, waiting.isBeforeDisks())
                 .thenCompose(options -> GuestConfiguration.boot(waiting, guest.vm, options, network))
                 .whenComplete((done, failure) -> waiting.close())
-                .thenCompose(done -> AgentConnector.connect(folder, guest.vm, threads));
+                .thenCompose(done -> AgentConnector.connect(directory, guest.vm, threads));
     }
 
     private List<AgentSupervisor.Step> onConnected(Guest guest, GuestAgent agent) {

@@ -2,19 +2,19 @@ package dev.stardust.vm.guest;
 
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.vm.agent.AgentException;
-import dev.stardust.vm.agent.FileSlot;
-import dev.stardust.vm.agent.GuestAgent;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.SavedState;
-import dev.stardust.vm.catalog.SecretReferences;
-import dev.stardust.vm.catalog.StartSource;
-import dev.stardust.vm.folder.HostFolders;
-import dev.stardust.vm.spec.FolderMount;
+import dev.stardust.vm.guest.agent.AgentException;
+import dev.stardust.vm.guest.agent.FileSlot;
+import dev.stardust.vm.guest.agent.GuestAgent;
+import dev.stardust.vm.spec.BindMount;
 import dev.stardust.vm.spec.SecretUse;
 import dev.stardust.vm.spec.SharedMount;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.spec.Workload;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.SavedState;
+import dev.stardust.vm.state.SecretReferences;
+import dev.stardust.vm.state.StartSource;
+import dev.stardust.vm.storage.bind.SharedDirectories;
 import java.nio.charset.StandardCharsets;
 import java.security.SecureRandom;
 import java.time.Instant;
@@ -150,12 +150,12 @@ final class GuestConfiguration {
                     "volume " + share.volume(),
                     () -> agent.mountShared(share, address, Objects.requireNonNullElse(spec.id(), spec.name()))));
         }
-        for (FolderMount folder : spec.extras().folders()) {
-            String tag = HostFolders.tag(spec.extras(), folder);
+        for (BindMount directory : spec.extras().folders()) {
+            String tag = SharedDirectories.tag(spec.extras(), directory);
             mounts.add(new Mount(
-                    folder.path(),
-                    (folder.file() == null ? "host directory " : "host file ") + folder.folder(),
-                    () -> agent.mountFolder(tag, folder)));
+                    directory.path(),
+                    (directory.file() == null ? "host directory " : "host file ") + directory.folder(),
+                    () -> agent.mountDirectory(tag, directory)));
         }
         if (spec.extras().persistentMemory() != null) {
             mounts.add(new Mount("/run/persistent", "the persistent memory", agent::mountPersistentMemory));

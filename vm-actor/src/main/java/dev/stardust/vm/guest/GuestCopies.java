@@ -35,7 +35,7 @@ public final class GuestCopies {
     private static final Duration RETENTION = Duration.ofHours(24);
     private static final int PERMISSIONS = 0777;
 
-    private final Path folder;
+    private final Path directory;
     private final GuestAgents agents;
     private final Executor threads;
     private final LongSupplier clockMs;
@@ -63,11 +63,11 @@ public final class GuestCopies {
     /**
      * Creates the copy service.
      *
-     * @param folder directory for the spool files
+     * @param directory directory for the spool files
      * @param threads executor for file I/O and for waiting on guests
      */
-    GuestCopies(Path folder, GuestAgents agents, Executor threads, LongSupplier clockMs) {
-        this.folder = folder;
+    GuestCopies(Path directory, GuestAgents agents, Executor threads, LongSupplier clockMs) {
+        this.directory = directory;
         this.agents = agents;
         this.threads = threads;
         this.clockMs = clockMs;
@@ -120,7 +120,7 @@ public final class GuestCopies {
             if (order.sizeBytes() < 0) {
                 throw new IOException("invalid file size: " + order.sizeBytes() + " bytes");
             }
-            Files.createDirectories(folder);
+            Files.createDirectories(directory);
             removeOld();
             Copy copy = register(vm, id, order);
             if (order.toGuest()) {
@@ -139,7 +139,7 @@ public final class GuestCopies {
     }
 
     private synchronized Copy register(String vm, String id, Request order) throws IOException {
-        Path spool = folder.resolve(name(vm, order));
+        Path spool = directory.resolve(name(vm, order));
         Copy same = null;
         for (Map.Entry<String, Copy> known : Map.copyOf(copies).entrySet()) {
             Copy copy = known.getValue();
@@ -187,7 +187,7 @@ public final class GuestCopies {
     /** Deletes the spool files of copies that were never resumed. */
     private void removeOld() throws IOException {
         FileTime limit = FileTime.fromMillis(System.currentTimeMillis() - RETENTION.toMillis());
-        try (DirectoryStream<Path> files = Files.newDirectoryStream(folder)) {
+        try (DirectoryStream<Path> files = Files.newDirectoryStream(directory)) {
             for (Path file : files) {
                 Object changed = Files.getAttribute(file, "unix:ctime");
                 if (changed instanceof FileTime time && time.compareTo(limit) < 0) {

@@ -1,10 +1,10 @@
 package dev.stardust.vm.guest;
 
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.vm.agent.GuestAgent;
-import dev.stardust.vm.agent.GuestHotplug;
-import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.guest.agent.GuestAgent;
+import dev.stardust.vm.guest.agent.GuestHotplug;
 import dev.stardust.vm.spec.Hardware;
+import dev.stardust.vm.state.ResolvedSpec;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;

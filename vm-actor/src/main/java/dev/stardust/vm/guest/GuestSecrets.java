@@ -1,12 +1,12 @@
 package dev.stardust.vm.guest;
 
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.vm.agent.FileSlot;
-import dev.stardust.vm.agent.GuestAgent;
-import dev.stardust.vm.agent.GuestCommand;
-import dev.stardust.vm.catalog.SecretVersion;
+import dev.stardust.vm.guest.agent.FileSlot;
+import dev.stardust.vm.guest.agent.GuestAgent;
+import dev.stardust.vm.guest.agent.GuestCommand;
 import dev.stardust.vm.spec.SecretUse;
 import dev.stardust.vm.spec.Workload;
+import dev.stardust.vm.state.SecretVersion;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;

@@ -2,7 +2,7 @@ package dev.stardust.vm.guest;
 
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
-import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.platform.DataLayout;
 import java.nio.file.Path;
 import java.util.function.LongSupplier;
 

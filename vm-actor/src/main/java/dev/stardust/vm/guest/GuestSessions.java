@@ -1,7 +1,7 @@
 package dev.stardust.vm.guest;
 
 import dev.stardust.cluster.background.Lane;
-import dev.stardust.vm.agent.GuestCommand;
+import dev.stardust.vm.guest.agent.GuestCommand;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;

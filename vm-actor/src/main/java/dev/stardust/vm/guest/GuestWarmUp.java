@@ -1,8 +1,8 @@
 package dev.stardust.vm.guest;
 
-import dev.stardust.vm.agent.GuestAgent;
-import dev.stardust.vm.agent.GuestCommand;
-import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.guest.agent.GuestAgent;
+import dev.stardust.vm.guest.agent.GuestCommand;
+import dev.stardust.vm.state.ResolvedSpec;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
@@ -24,13 +24,13 @@ public final class GuestWarmUp {
     private GuestWarmUp() {}
 
     /** Runs the warm-up in the guest of that directory. Completes when the agent connection is closed again. */
-    public static CompletionStage<?> run(Path folder, ResolvedSpec spec, Executor threads) {
+    public static CompletionStage<?> run(Path directory, ResolvedSpec spec, Executor threads) {
         String name = spec.name();
         String id = UUID.randomUUID().toString().replace("-", "");
         List<String> macs =
                 GuestAddresses.NONE.withUserNetworks(spec.withId(id)).macs();
         byte[] seed = GuestConfiguration.newSeed();
-        return AgentConnector.connect(folder, name, threads).thenCompose(agent -> agent.newIdentity(id, name, seed)
+        return AgentConnector.connect(directory, name, threads).thenCompose(agent -> agent.newIdentity(id, name, seed)
                 .thenCompose(named -> agent.setMacs(macs))
                 .thenCompose(addressed -> agent.setTime(Instant.now()))
                 .thenCompose(set -> command(agent))

@@ -1,7 +1,7 @@
 package dev.stardust.vm.guest;
 
-import dev.stardust.vm.agent.ExitStatus;
-import dev.stardust.vm.agent.GuestCommand;
+import dev.stardust.vm.guest.agent.ExitStatus;
+import dev.stardust.vm.guest.agent.GuestCommand;
 import dev.stardust.vm.spec.HealthCheck;
 import dev.stardust.vm.spec.Workload;
 import java.util.List;

@@ -4,9 +4,9 @@ import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.cluster.security.KeyWrapper;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.SecretVersion;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.SecretVersion;
+import dev.stardust.vm.state.StateCache;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -24,7 +24,7 @@ import java.util.List;
  * Encrypts and decrypts the values of the cluster's secrets. A small value is part of the cluster state, and a large one is
  * stored as chunks. Methods block.
  */
-public record SecretStore(Catalog catalog, KeyWrapper keys, ChunkTier chunks) {
+public record SecretStore(StateCache stateCache, KeyWrapper keys, ChunkTier chunks) {
     public static final int MAX_BYTES = 32 << 20;
 
     /** Encrypted and encoded, a part fits in a chunk and in a value of the cluster state. */
@@ -91,16 +91,17 @@ public record SecretStore(Catalog catalog, KeyWrapper keys, ChunkTier chunks) {
 
     /** The local view of the cluster state may lag behind the request that starts a VM. */
     SecretVersion find(String key) throws IOException {
-        return catalog.now()
+        return stateCache
+                .now()
                 .find(Kind.SECRET_VERSIONS, key)
-                .or(() -> catalog.current().toCompletableFuture().join().find(Kind.SECRET_VERSIONS, key))
+                .or(() -> stateCache.current().toCompletableFuture().join().find(Kind.SECRET_VERSIONS, key))
                 .orElseThrow(() ->
                         new IOException("this cluster does not have its value: set the secret, and deploy again"));
     }
 
     /** Like {@link #find}, but with the version's latest times, unless the cluster does not respond. */
     SecretVersion findLatest(String key) throws IOException {
-        catalog.confirmed().toCompletableFuture().join();
+        stateCache.confirmed().toCompletableFuture().join();
         return find(key);
     }
 

@@ -1,6 +1,6 @@
 package dev.stardust.vm.guest;
 
-import dev.stardust.vm.agent.CommandParking;
+import dev.stardust.vm.guest.agent.CommandParking;
 import java.nio.charset.StandardCharsets;
 
 /**

@@ -2,8 +2,8 @@ package dev.stardust.vm.guest;
 
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.retry.RetryPolicy;
-import dev.stardust.vm.agent.CommandParking;
-import dev.stardust.vm.agent.GuestAgent;
+import dev.stardust.vm.guest.agent.CommandParking;
+import dev.stardust.vm.guest.agent.GuestAgent;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;

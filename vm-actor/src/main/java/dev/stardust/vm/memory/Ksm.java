@@ -1,7 +1,7 @@
 package dev.stardust.vm.memory;
 
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.SaveRestrictions;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.SaveRestrictions;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

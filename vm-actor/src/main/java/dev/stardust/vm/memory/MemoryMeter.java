@@ -1,9 +1,9 @@
 package dev.stardust.vm.memory;
 
 import dev.stardust.hypervisor.libc.HostSystem;
-import dev.stardust.vm.worker.MemoryLocation;
-import dev.stardust.vm.worker.RemoteMachine;
-import dev.stardust.vm.worker.Workers;
+import dev.stardust.vm.worker.client.RemoteMachine;
+import dev.stardust.vm.worker.client.Workers;
+import dev.stardust.vm.worker.protocol.MemoryLocation;
 import java.io.IOException;
 import java.lang.management.ManagementFactory;
 import java.lang.management.ThreadMXBean;

@@ -1,7 +1,7 @@
 package dev.stardust.vm.memory;
 
 import dev.stardust.hypervisor.memory.Mapping;
-import dev.stardust.vm.worker.MemoryLocation;
+import dev.stardust.vm.worker.protocol.MemoryLocation;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;

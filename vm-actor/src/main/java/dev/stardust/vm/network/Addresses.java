@@ -1,5 +1,7 @@
 package dev.stardust.vm.network;
 
+import dev.stardust.vm.spec.network.NetworkException;
+import dev.stardust.vm.spec.network.Subnet;
 import java.util.Set;
 
 /** Allocates IPv4 addresses for guests on the NAT subnet. */

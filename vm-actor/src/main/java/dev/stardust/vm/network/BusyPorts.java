@@ -1,5 +1,7 @@
 package dev.stardust.vm.network;
 
+import dev.stardust.vm.spec.network.NetworkException;
+import dev.stardust.vm.spec.network.PortForward;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.StandardProtocolFamily;

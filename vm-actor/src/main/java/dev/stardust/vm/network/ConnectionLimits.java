@@ -1,5 +1,6 @@
 package dev.stardust.vm.network;
 
+import dev.stardust.vm.spec.network.NetworkException;
 import java.util.List;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;

@@ -2,6 +2,9 @@ package dev.stardust.vm.network;
 
 import dev.stardust.cluster.file.AtomicWrite;
 import dev.stardust.hypervisor.libc.Libc;
+import dev.stardust.vm.spec.network.GuestNic;
+import dev.stardust.vm.spec.network.NetworkException;
+import dev.stardust.vm.spec.network.Subnet;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,31 +25,31 @@ import java.util.Set;
 public final class Dnsmasq {
     private static final int SIGHUP = 1;
 
-    private final Path folder;
+    private final Path directory;
     private final String bridge;
     private final CommandRunner runner;
 
     /**
      * Creates the manager without starting dnsmasq.
      *
-     * @param folder the directory for its files, created on demand
+     * @param directory the directory for its files, created on demand
      */
-    public Dnsmasq(Path folder, String bridge, CommandRunner runner) {
-        this.folder = folder;
+    public Dnsmasq(Path directory, String bridge, CommandRunner runner) {
+        this.directory = directory;
         this.bridge = bridge;
         this.runner = runner;
     }
 
     private Path hostsFile() {
-        return folder.resolve("hosts");
+        return directory.resolve("hosts");
     }
 
     private Path pidFile() {
-        return folder.resolve("pid");
+        return directory.resolve("pid");
     }
 
     /** No lease file is needed, because each MAC address has a static IP address. */
-    static List<String> command(Path folder, String bridge, Subnet subnet) {
+    static List<String> command(Path directory, String bridge, Subnet subnet) {
         return List.of(
                 "dnsmasq",
                 "--conf-file=/dev/null",
@@ -56,11 +59,11 @@ public final class Dnsmasq {
                 "--bind-interfaces",
                 "--dhcp-authoritative",
                 "--dhcp-range=" + Subnet.text(subnet.address()) + ",static," + subnet.netmask() + ",1h",
-                "--dhcp-hostsfile=" + folder.resolve("hosts"),
+                "--dhcp-hostsfile=" + directory.resolve("hosts"),
                 "--dhcp-lease-max=100000",
                 "--leasefile-ro",
                 "--quiet-dhcp",
-                "--pid-file=" + folder.resolve("pid"));
+                "--pid-file=" + directory.resolve("pid"));
     }
 
     /** Builds dnsmasq's hosts file, with one line per interface. A VM's first interface gets the VM's name. */
@@ -79,12 +82,12 @@ public final class Dnsmasq {
 
     /** Starts or reloads dnsmasq for these guests. */
     void serve(Subnet subnet, List<GuestNic> nics) {
-        serve(command(folder, bridge, subnet), hosts(nics));
+        serve(command(directory, bridge, subnet), hosts(nics));
     }
 
     /** Serves only DHCP, on all interfaces that match the pattern given as the bridge, including future ones. */
     public void serveRouted(Subnet subnet, String hosts, List<String> options) {
-        List<String> command = new ArrayList<>(command(folder, bridge, subnet));
+        List<String> command = new ArrayList<>(command(directory, bridge, subnet));
         command.set(command.indexOf("--bind-interfaces"), "--port=0");
         command.addAll(options);
         serve(command, hosts);
@@ -109,18 +112,18 @@ public final class Dnsmasq {
 
     private void writeHosts(String text) {
         try {
-            if (!Files.isDirectory(folder)) {
-                Files.createDirectory(folder);
+            if (!Files.isDirectory(directory)) {
+                Files.createDirectory(directory);
             }
             // dnsmasq drops root before it reads these files, so they must be readable regardless of the umask.
-            Files.setPosixFilePermissions(folder, PosixFilePermissions.fromString("rwxr-xr-x"));
+            Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwxr-xr-x"));
             AtomicWrite.to(hostsFile())
                     .viaSuffix(".new")
                     .beforeRename(
                             file -> Files.setPosixFilePermissions(file, PosixFilePermissions.fromString("rw-r--r--")))
                     .write(text);
         } catch (IOException e) {
-            throw new NetworkException("cannot write the DHCP hosts file in " + folder + ": " + e.getMessage(), e);
+            throw new NetworkException("cannot write the DHCP hosts file in " + directory + ": " + e.getMessage(), e);
         }
     }
 
@@ -129,11 +132,11 @@ public final class Dnsmasq {
         running().ifPresent(PidFile::end);
         try {
             for (String name : List.of("hosts.new", "hosts", "pid")) {
-                Files.deleteIfExists(folder.resolve(name));
+                Files.deleteIfExists(directory.resolve(name));
             }
-            Files.deleteIfExists(folder);
+            Files.deleteIfExists(directory);
         } catch (IOException e) {
-            throw new NetworkException("cannot remove " + folder + ": " + e.getMessage(), e);
+            throw new NetworkException("cannot remove " + directory + ": " + e.getMessage(), e);
         }
     }
 

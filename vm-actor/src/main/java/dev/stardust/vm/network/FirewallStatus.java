@@ -1,6 +1,7 @@
 package dev.stardust.vm.network;
 
 import dev.stardust.vm.network.firewall.FirewallCheck;
+import dev.stardust.vm.spec.network.NetworkException;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;

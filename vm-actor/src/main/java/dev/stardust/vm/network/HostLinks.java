@@ -3,6 +3,7 @@ package dev.stardust.vm.network;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.cluster.json.JsonMappers;
+import dev.stardust.vm.spec.network.NetworkException;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;

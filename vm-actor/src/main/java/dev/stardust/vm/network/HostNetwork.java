@@ -2,6 +2,13 @@ package dev.stardust.vm.network;
 
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.vm.spec.network.GuestNic;
+import dev.stardust.vm.spec.network.InterfaceNames;
+import dev.stardust.vm.spec.network.LinkLocal;
+import dev.stardust.vm.spec.network.NetworkException;
+import dev.stardust.vm.spec.network.NicSpec;
+import dev.stardust.vm.spec.network.PortForward;
+import dev.stardust.vm.spec.network.Subnet;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -65,7 +72,7 @@ public final class HostNetwork implements AutoCloseable {
      * @param nat whether guests will use NAT; the firewall is then checked immediately
      */
     public synchronized void keep(boolean nat) {
-        kept = settings.passtFolder() == null;
+        kept = settings.passtDirectory() == null;
         if (natMade) {
             madeNat();
         }
@@ -190,9 +197,9 @@ public final class HostNetwork implements AutoCloseable {
             return known.get();
         }
         requireFree(spec);
-        if (settings.passtFolder() != null && spec.bridge() == null) {
+        if (settings.passtDirectory() != null && spec.bridge() == null) {
             GuestNic nic =
-                    PasstNetwork.nic(settings.passtFolder(), vm, index, spec, mac(vm, index, spec), wantedAddress);
+                    PasstNetwork.nic(settings.passtDirectory(), vm, index, spec, mac(vm, index, spec), wantedAddress);
             saveState(state.with(nic));
             startPasst(nic, busy);
             return nic;
@@ -291,7 +298,7 @@ public final class HostNetwork implements AutoCloseable {
 
     /** Whether passt provides NAT, instead of a bridge. */
     public boolean usesPasst() {
-        return settings.passtFolder() != null;
+        return settings.passtDirectory() != null;
     }
 
     /** Sends new connections from other hosts through the VM's {@link PortGate}, or straight to the guest again. */

@@ -1,6 +1,9 @@
 package dev.stardust.vm.network;
 
 import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.vm.spec.network.GuestNic;
+import dev.stardust.vm.spec.network.PortForward;
+import dev.stardust.vm.spec.network.Subnet;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.InetAddress;

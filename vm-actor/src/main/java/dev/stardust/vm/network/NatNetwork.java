@@ -1,5 +1,8 @@
 package dev.stardust.vm.network;
 
+import dev.stardust.vm.spec.network.GuestNic;
+import dev.stardust.vm.spec.network.NetworkException;
+import dev.stardust.vm.spec.network.Subnet;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -22,7 +25,7 @@ final class NatNetwork {
         this.relays = relays;
         this.settings = settings;
         this.runner = runner;
-        dnsmasq = new Dnsmasq(settings.runFolder(), settings.bridge(), runner);
+        dnsmasq = new Dnsmasq(settings.runDirectory(), settings.bridge(), runner);
         alias = "stardust:" + settings.nodeId();
     }
 

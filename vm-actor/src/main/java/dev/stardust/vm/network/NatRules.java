@@ -1,5 +1,9 @@
 package dev.stardust.vm.network;
 
+import dev.stardust.vm.spec.network.GuestNic;
+import dev.stardust.vm.spec.network.LinkLocal;
+import dev.stardust.vm.spec.network.PortForward;
+import dev.stardust.vm.spec.network.Subnet;
 import java.util.List;
 import java.util.function.BiPredicate;
 import java.util.stream.Collectors;

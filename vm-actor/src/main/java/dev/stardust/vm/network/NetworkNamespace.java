@@ -3,6 +3,7 @@ package dev.stardust.vm.network;
 import dev.stardust.hypervisor.libc.Libc;
 import dev.stardust.hypervisor.libc.NativeException;
 import dev.stardust.hypervisor.libc.OpenFlags;
+import dev.stardust.vm.spec.network.NetworkException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,5 +1,9 @@
 package dev.stardust.vm.network;
 
+import dev.stardust.vm.spec.network.GuestNic;
+import dev.stardust.vm.spec.network.InterfaceNames;
+import dev.stardust.vm.spec.network.LinkLocal;
+import dev.stardust.vm.spec.network.Subnet;
 import java.nio.file.Path;
 import java.util.Optional;
 
@@ -8,8 +12,8 @@ import java.util.Optional;
  *
  * @param nodeId the node's id, from which its interface names are derived
  * @param stateFile the file in the data directory that records the created resources
- * @param runFolder a world-readable directory for the DHCP server, such as {@code /run/stardust-sdbr0}
- * @param passtFolder the directory for passt sockets, or null if the node may create bridges and rules
+ * @param runDirectory a world-readable directory for the DHCP server, such as {@code /run/stardust-sdbr0}
+ * @param passtDirectory the directory for passt sockets, or null if the node may create bridges and rules
  * @param bridge the name of the NAT bridge; each node on a host needs its own
  * @param subnet the NAT subnet, or null for the first of 10.213.0.0/20, 10.213.16.0/20 and so on that the host has
  *     no route to
@@ -19,8 +23,8 @@ import java.util.Optional;
 public record NetworkSettings(
         String nodeId,
         Path stateFile,
-        Path runFolder,
-        Path passtFolder,
+        Path runDirectory,
+        Path passtDirectory,
         String bridge,
         Subnet subnet,
         boolean dhcp,

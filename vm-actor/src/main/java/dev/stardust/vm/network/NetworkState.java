@@ -1,6 +1,9 @@
 package dev.stardust.vm.network;
 
-import dev.stardust.chunk.file.SealedJson;
+import dev.stardust.chunk.store.file.SealedJson;
+import dev.stardust.vm.spec.network.GuestNic;
+import dev.stardust.vm.spec.network.NetworkException;
+import dev.stardust.vm.spec.network.Subnet;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;

@@ -1,7 +1,12 @@
 package dev.stardust.vm.network;
 
-import dev.stardust.chunk.file.ProcessUser;
+import dev.stardust.chunk.store.file.ProcessUser;
 import dev.stardust.hypervisor.libc.OwnerOnly;
+import dev.stardust.vm.spec.network.GuestNic;
+import dev.stardust.vm.spec.network.NetworkException;
+import dev.stardust.vm.spec.network.NicSpec;
+import dev.stardust.vm.spec.network.PortForward;
+import dev.stardust.vm.spec.network.Subnet;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -31,15 +36,15 @@ final class PasstNetwork {
     /**
      * Describes a new interface. Each guest has a private subnet, so any address is available.
      *
-     * @param folder the directory for sockets and pid files, created on demand
+     * @param directory the directory for sockets and pid files, created on demand
      */
-    static GuestNic nic(Path folder, String vm, int index, NicSpec spec, String mac, String wantedAddress) {
+    static GuestNic nic(Path directory, String vm, int index, NicSpec spec, String mac, String wantedAddress) {
         String address = wantedAddress == null ? Subnet.text(SUBNET.gateway() + 1) : wantedAddress;
         return new GuestNic(
                 vm,
                 index,
                 null,
-                folder.resolve(vm + "-" + index + ".sock").toString(),
+                directory.resolve(vm + "-" + index + ".sock").toString(),
                 null,
                 mac,
                 spec.mtu(),
@@ -55,17 +60,17 @@ final class PasstNetwork {
      */
     static void start(GuestNic nic, Path libraries, CommandRunner runner) {
         stop(nic);
-        Path folder = Path.of(nic.socket()).getParent();
+        Path directory = Path.of(nic.socket()).getParent();
         try {
-            Files.createDirectories(folder, OwnerOnly.folder());
-            FlowLimit.write(Files.createDirectories(libraries, OwnerOnly.folder()));
+            Files.createDirectories(directory, OwnerOnly.directory());
+            FlowLimit.write(Files.createDirectories(libraries, OwnerOnly.directory()));
         } catch (IOException e) {
             throw new NetworkException("cannot create the files of passt: " + e.getMessage(), e);
         }
         try {
             runLimited(nic, libraries, runner);
         } catch (NetworkException e) {
-            throw Files.exists(APPARMOR) && e.getMessage().contains("Permission denied") ? refused(folder, e) : e;
+            throw Files.exists(APPARMOR) && e.getMessage().contains("Permission denied") ? refused(directory, e) : e;
         }
     }
 
@@ -93,11 +98,12 @@ final class PasstNetwork {
     }
 
     /** Explains a failure caused by passt's AppArmor profile. */
-    static NetworkException refused(Path folder, NetworkException e) {
+    static NetworkException refused(Path directory, NetworkException e) {
         return new NetworkException(
                 e.getMessage()
                         + ". AppArmor lets passt write only below home directories and /tmp: add the line 'owner "
-                        + folder + "/** rw,' to its profile in " + PROFILE + " and run 'apparmor_parser -r " + PROFILE
+                        + directory + "/** rw,' to its profile in " + PROFILE + " and run 'apparmor_parser -r "
+                        + PROFILE
                         + "', or start the node with a data directory inside a home directory",
                 e);
     }

@@ -1,8 +1,10 @@
 package dev.stardust.vm.network;
 
-import dev.stardust.chunk.file.SealedJson;
+import dev.stardust.chunk.store.file.SealedJson;
 import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.vm.spec.network.NetworkException;
+import dev.stardust.vm.spec.network.PortForward;
 import java.io.IOException;
 import java.net.BindException;
 import java.net.InetSocketAddress;

@@ -1,5 +1,6 @@
 package dev.stardust.vm.network;
 
+import dev.stardust.vm.spec.network.PortForward;
 import java.io.Closeable;
 import java.io.IOException;
 import java.net.InetSocketAddress;

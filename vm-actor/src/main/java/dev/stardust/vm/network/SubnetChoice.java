@@ -3,6 +3,8 @@ package dev.stardust.vm.network;
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.cluster.json.JsonMappers;
+import dev.stardust.vm.spec.network.NetworkException;
+import dev.stardust.vm.spec.network.Subnet;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.IntStream;

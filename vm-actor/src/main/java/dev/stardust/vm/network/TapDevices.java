@@ -1,6 +1,9 @@
 package dev.stardust.vm.network;
 
-import dev.stardust.chunk.file.ProcessUser;
+import dev.stardust.chunk.store.file.ProcessUser;
+import dev.stardust.vm.spec.network.GuestNic;
+import dev.stardust.vm.spec.network.InterfaceNames;
+import dev.stardust.vm.spec.network.NetworkException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashSet;

@@ -9,7 +9,7 @@ import dev.stardust.hypervisor.libc.MappedMemory;
 import dev.stardust.hypervisor.libc.OpenFlags;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.TouchedPages;
-import dev.stardust.vm.disk.BaseExport;
+import dev.stardust.vm.worker.protocol.BaseExport;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;

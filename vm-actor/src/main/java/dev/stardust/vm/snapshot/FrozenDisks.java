@@ -8,13 +8,13 @@ import dev.stardust.chunk.volume.OverlayFiles;
 import dev.stardust.chunk.volume.SharedMaps;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.retry.RetryPolicy;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.disk.DiskOps;
+import dev.stardust.vm.machine.HostDisks;
 import dev.stardust.vm.spec.VolumeMount;
-import dev.stardust.vm.start.HostDisks;
-import dev.stardust.vm.volume.VmMirrors;
-import dev.stardust.vm.worker.RemoteMachine;
-import dev.stardust.vm.worker.WorkerException;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.storage.VmMirrors;
+import dev.stardust.vm.worker.client.RemoteMachine;
+import dev.stardust.vm.worker.protocol.DiskOps;
+import dev.stardust.vm.worker.protocol.WorkerException;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -89,7 +89,7 @@ final class FrozenDisks {
 
     /** A host creates a volume when a VM first starts with it, which a scheduled job may not have done yet. */
     private boolean isUnchanged(VolumeMount volume) {
-        return volume.readOnly() || Files.notExists(disks.volumes().folder(volume.name()));
+        return volume.readOnly() || Files.notExists(disks.volumes().directory(volume.name()));
     }
 
     private int freeze(ResolvedSpec vm, int disk) throws IOException {
@@ -100,32 +100,32 @@ final class FrozenDisks {
 
         return RELEASE_WAIT.call(IOException.class::isInstance, () -> {
             try (MachineDisk all =
-                    MachineDisk.open(layers, MachineDisk.Ground.of(chunks.tier()), MachineDisk.Use.WRITE)) {
+                    MachineDisk.open(layers, MachineDisk.BaseLayer.of(chunks.tier()), MachineDisk.Use.WRITE)) {
                 return all.freeze();
             }
         });
     }
 
     /** Creates a directory with links to the frozen files of each disk. */
-    void link(ResolvedSpec vm, int[] layers, Path folder) throws IOException {
-        Files.createDirectories(folder);
+    void link(ResolvedSpec vm, int[] layers, Path directory) throws IOException {
+        Files.createDirectories(directory);
         for (int i = 0; i < layers.length; i++) {
             if (layers[i] > 0) {
-                link(vm, i, layers[i], folder);
+                link(vm, i, layers[i], directory);
             }
         }
     }
 
-    private void link(ResolvedSpec vm, int disk, int layer, Path folder) throws IOException {
+    private void link(ResolvedSpec vm, int disk, int layer, Path directory) throws IOException {
         DiskLayers frozen = disks.layers(vm, disk, layer).below(layer);
         Optional<OverlayFiles> overlay = OverlayFiles.active(frozen);
         if (overlay.isPresent()) {
             OverlayFiles linked =
-                    new OverlayFiles(HostDisks.layers(folder, disk).delta(), frozen.ground(), 1);
+                    new OverlayFiles(HostDisks.layers(directory, disk).delta(), frozen.ground(), 1);
             SharedMaps.hold(linked.extents(), overlay.get().extents());
             Files.createFile(linked.marker());
         }
-        DiskLayers linked = HostDisks.layers(folder, disk);
+        DiskLayers linked = HostDisks.layers(directory, disk);
         for (int n = 0; n <= frozen.top(); n++) {
             if (Files.exists(frozen.extents(n))) {
                 SharedMaps.hold(linked.extents(n), frozen.extents(n));

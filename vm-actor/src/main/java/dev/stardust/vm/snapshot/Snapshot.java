@@ -1,8 +1,8 @@
 package dev.stardust.vm.snapshot;
 
 import dev.stardust.chunk.chunk.ChunkId;
-import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.state.ResolvedSpec;
 import java.util.List;
 import java.util.stream.Stream;
 

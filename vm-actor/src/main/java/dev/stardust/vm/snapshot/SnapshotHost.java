@@ -1,7 +1,7 @@
 package dev.stardust.vm.snapshot;
 
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.persistence.PersistentMemories;
+import dev.stardust.vm.memory.persistent.PersistentMemories;
+import dev.stardust.vm.state.ResolvedSpec;
 import java.nio.file.Path;
 import java.util.Optional;
 import java.util.concurrent.CompletionStage;

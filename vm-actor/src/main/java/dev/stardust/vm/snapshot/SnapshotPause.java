@@ -1,10 +1,10 @@
 package dev.stardust.vm.snapshot;
 
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
-import dev.stardust.vm.disk.BaseExport;
-import dev.stardust.vm.spec.Keeping;
-import dev.stardust.vm.worker.RemoteMachine;
-import dev.stardust.vm.worker.WorkerCodec;
+import dev.stardust.vm.spec.SnapshotOptions;
+import dev.stardust.vm.worker.client.RemoteMachine;
+import dev.stardust.vm.worker.protocol.BaseExport;
+import dev.stardust.vm.worker.protocol.WorkerCodec;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
@@ -25,14 +25,14 @@ final class SnapshotPause {
      */
     static CompletionStage<BaseExport.Taken> take(
             RemoteMachine machine,
-            Path folder,
-            Keeping options,
+            Path directory,
+            SnapshotOptions options,
             boolean freezesDisks,
             boolean resumesGuest,
             Duration limit) {
         Map<String, Object> args = Map.of(
                 "folder",
-                folder.toString(),
+                directory.toString(),
                 BaseExport.DISKS_ALONE,
                 options.disksAlone(),
                 BaseExport.NO_DISKS,

@@ -5,7 +5,7 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
-import dev.stardust.vm.worker.RemoteMachine;
+import dev.stardust.vm.worker.client.RemoteMachine;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;

@@ -1,20 +1,20 @@
 package dev.stardust.vm.snapshot;
 
-import static dev.stardust.vm.volume.LayerSealer.dataBytes;
+import static dev.stardust.vm.storage.LayerSealer.dataBytes;
 
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.store.ChunkSink;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.cluster.background.TaskProgress;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.StoredState;
-import dev.stardust.vm.spec.Keeping;
+import dev.stardust.vm.machine.HostDisks;
+import dev.stardust.vm.spec.SnapshotOptions;
 import dev.stardust.vm.spec.StoredSave;
 import dev.stardust.vm.spec.VolumeMount;
-import dev.stardust.vm.start.HostDisks;
-import dev.stardust.vm.volume.CountingSink;
-import dev.stardust.vm.volume.LayerSealer;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.StoredState;
+import dev.stardust.vm.storage.CountingSink;
+import dev.stardust.vm.storage.LayerSealer;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -42,7 +42,8 @@ final class SnapshotWriter {
      *
      * @param links a new directory for links to the frozen layers, which outlive a removal or a resize of the disks
      */
-    Snapshot writeStopped(ResolvedSpec vm, Keeping options, Path links, Runnable captured, TaskProgress progress)
+    Snapshot writeStopped(
+            ResolvedSpec vm, SnapshotOptions options, Path links, Runnable captured, TaskProgress progress)
             throws IOException {
         CountingSink sink = new CountingSink(chunks.sink(options.level()), progress);
         int[] layers = frozen.freeze(vm);
@@ -84,14 +85,19 @@ final class SnapshotWriter {
 
     /** Stores what the worker of a running VM has exported. */
     Snapshot writeExported(
-            ResolvedSpec vm, Export export, Keeping options, Optional<ParentMemory> parent, TaskProgress progress)
+            ResolvedSpec vm,
+            Export export,
+            SnapshotOptions options,
+            Optional<ParentMemory> parent,
+            TaskProgress progress)
             throws IOException {
-        progress.expect((options.disksAlone() ? 0 : dataBytes(export.folder()))
+        progress.expect((options.disksAlone() ? 0 : dataBytes(export.directory()))
                 + (options.savesDisks() ? dataBytes(export.links()) : 0));
         CountingSink sink = new CountingSink(chunks.sink(options.level()), progress);
         ExportedMemory exported = options.disksAlone()
                 ? null
-                : ExportedMemory.store(export.folder(), (long) host.assigned(vm).mappedMib() << 20, parent, sink);
+                : ExportedMemory.store(
+                        export.directory(), (long) host.assigned(vm).mappedMib() << 20, parent, sink);
         String memory =
                 exported == null ? null : exported.manifest().write(sink).hex();
         String state = options.savesState()
@@ -116,13 +122,13 @@ final class SnapshotWriter {
         sink.sync();
         StoredSave regions = vm.extras().persistentMemory() == null || (memory == null && !options.savesDisks())
                 ? null
-                : host.persistentMemories().orElseThrow().storeExported(vm, export.folder(), export.save(), sink);
+                : host.persistentMemories().orElseThrow().storeExported(vm, export.directory(), export.save(), sink);
         ResolvedSpec now = host.assigned(vm).saved(made, volumes, memory, state).withRegions(regions);
         return new Snapshot(
                 now, sink.storedBytes(), export.pausedUs(), exported == null ? null : exported.copiedBytes());
     }
 
-    private ChunkId disk(ResolvedSpec vm, int index, Export export, Keeping options, ChunkSink sink)
+    private ChunkId disk(ResolvedSpec vm, int index, Export export, SnapshotOptions options, ChunkSink sink)
             throws IOException {
         ResolvedSpec.Disk spec = vm.disks().get(index);
         ChunkId root = ChunkId.ofHex(spec.manifest());
@@ -133,7 +139,7 @@ final class SnapshotWriter {
         return seal(export, index, options, sink);
     }
 
-    private ChunkId seal(Export export, int index, Keeping options, ChunkSink sink) throws IOException {
+    private ChunkId seal(Export export, int index, SnapshotOptions options, ChunkSink sink) throws IOException {
         DiskLayers layers = HostDisks.layers(export.links(), index);
         return options.savesDisks() ? sealer.seal(layers, sink) : sealer.fingerprint(layers);
     }

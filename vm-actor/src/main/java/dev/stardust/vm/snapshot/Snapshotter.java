@@ -6,18 +6,18 @@ import dev.stardust.chunk.store.WriterLease;
 import dev.stardust.cluster.background.BlockingTasks;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.hypervisor.machine.MachineState;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.disk.BaseExport;
-import dev.stardust.vm.driver.Capability;
-import dev.stardust.vm.layout.DataLayout;
-import dev.stardust.vm.spec.Keeping;
+import dev.stardust.vm.machine.HostDisks;
+import dev.stardust.vm.machine.VmDirectories;
+import dev.stardust.vm.platform.DataLayout;
+import dev.stardust.vm.platform.FileTree;
 import dev.stardust.vm.spec.PersistentMemory;
-import dev.stardust.vm.start.HostDisks;
-import dev.stardust.vm.start.VmDirectories;
-import dev.stardust.vm.volume.HostTasks;
-import dev.stardust.vm.volume.VolumeHolds;
-import dev.stardust.vm.worker.FileTree;
-import dev.stardust.vm.worker.RemoteMachine;
+import dev.stardust.vm.spec.SnapshotOptions;
+import dev.stardust.vm.spec.driver.Capability;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.storage.HostTasks;
+import dev.stardust.vm.storage.VolumeHolds;
+import dev.stardust.vm.worker.client.RemoteMachine;
+import dev.stardust.vm.worker.protocol.BaseExport;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -97,7 +97,8 @@ public final class Snapshotter {
     }
 
     /** Snapshots a running VM, or the disks of a paused one. */
-    public CompletionStage<Snapshot> save(ResolvedSpec vm, RemoteMachine machine, PauseHooks hooks, Keeping options) {
+    public CompletionStage<Snapshot> save(
+            ResolvedSpec vm, RemoteMachine machine, PauseHooks hooks, SnapshotOptions options) {
         Run run = begin(vm);
         String id = options.parent() == null ? null : UUID.randomUUID().toString();
         CompletableFuture<Optional<ParentMemory>> parent = loadParent(vm, options);
@@ -111,7 +112,7 @@ public final class Snapshotter {
                 .thenCompose(prepared -> FrozenDisks.flush(machine).exceptionally(failure -> null))
                 .thenCompose(flushed -> parent)
                 .thenCompose(loaded ->
-                        capture(vm, machine, hooks, options, precopyArguments(folder(vm, machine), id, loaded)))
+                        capture(vm, machine, hooks, options, precopyArguments(directory(vm, machine), id, loaded)))
                 .whenComplete((files, failure) -> run.captured.complete(null));
         CompletionStage<Snapshot> saved = export.thenCompose(files -> flushed(machine, files))
                 .thenApplyAsync(files -> store(vm, files, options, parent.join(), run), blocking)
@@ -122,7 +123,7 @@ public final class Snapshotter {
                 .thenCompose(stage -> stage)
                 .whenCompleteAsync(
                         (all, failure) -> {
-                            delete(folder(vm, machine));
+                            delete(directory(vm, machine));
                             run.finish();
                             // Deleting the last link to a large layer is slow, and the next snapshot need not wait.
                             export.thenAccept(Snapshotter::release);
@@ -142,7 +143,7 @@ public final class Snapshotter {
         return run;
     }
 
-    private CompletableFuture<Optional<ParentMemory>> loadParent(ResolvedSpec vm, Keeping options) {
+    private CompletableFuture<Optional<ParentMemory>> loadParent(ResolvedSpec vm, SnapshotOptions options) {
         return options.parent() == null || options.parent().isEmpty()
                 ? CompletableFuture.completedFuture(Optional.empty())
                 : CompletableFuture.supplyAsync(
@@ -154,8 +155,8 @@ public final class Snapshotter {
                         blocking);
     }
 
-    private Map<String, String> precopyArguments(Path folder, String id, Optional<ParentMemory> parent) {
-        Map<String, String> arguments = new HashMap<>(Map.of("folder", folder.toString()));
+    private Map<String, String> precopyArguments(Path directory, String id, Optional<ParentMemory> parent) {
+        Map<String, String> arguments = new HashMap<>(Map.of("folder", directory.toString()));
         if (id != null) {
             arguments.put(BaseExport.ID, id);
         }
@@ -176,7 +177,8 @@ public final class Snapshotter {
                         .handle((done, failure) -> snapshot);
     }
 
-    private Snapshot store(ResolvedSpec vm, Export export, Keeping options, Optional<ParentMemory> parent, Run run) {
+    private Snapshot store(
+            ResolvedSpec vm, Export export, SnapshotOptions options, Optional<ParentMemory> parent, Run run) {
         try {
             return writer.writeExported(vm, export, options, parent, run.task.progress());
         } catch (IOException e) {
@@ -201,7 +203,11 @@ public final class Snapshotter {
     }
 
     private CompletionStage<Export> capture(
-            ResolvedSpec vm, RemoteMachine machine, PauseHooks hooks, Keeping options, Map<String, String> precopy) {
+            ResolvedSpec vm,
+            RemoteMachine machine,
+            PauseHooks hooks,
+            SnapshotOptions options,
+            Map<String, String> precopy) {
         return precopy(machine, options, precopy)
                 .thenCompose(done -> hooks.beforePause().get())
                 .thenCompose(done -> export(vm, machine, hooks, options))
@@ -231,7 +237,7 @@ public final class Snapshotter {
     }
 
     /** Writes out memory before the pause. After a failure, the worker writes all of it during the pause. */
-    private CompletionStage<?> precopy(RemoteMachine machine, Keeping options, Map<String, String> arguments) {
+    private CompletionStage<?> precopy(RemoteMachine machine, SnapshotOptions options, Map<String, String> arguments) {
         if (options.disksAlone()) {
             return CompletableFuture.completedStage(null);
         }
@@ -245,11 +251,12 @@ public final class Snapshotter {
     }
 
     /** The guest is paused only while its worker writes out the remaining pages. */
-    private CompletionStage<Export> export(ResolvedSpec vm, RemoteMachine machine, PauseHooks hooks, Keeping options) {
-        Path folder = folder(vm, machine);
+    private CompletionStage<Export> export(
+            ResolvedSpec vm, RemoteMachine machine, PauseHooks hooks, SnapshotOptions options) {
+        Path directory = directory(vm, machine);
         return SnapshotPause.take(
                         machine,
-                        folder,
+                        directory,
                         options,
                         hasDisks(vm),
                         vm.hypervisor().driver().has(Capability.SAVE_MEMORY),
@@ -259,13 +266,18 @@ public final class Snapshotter {
                         throw new IllegalStateException("cannot save the VM's state: " + Causes.text(failure), failure);
                     }
                     return new Export(
-                            folder, folder, null, new MachineState(taken.state()), taken.layers(), taken.pausedUs());
+                            directory,
+                            directory,
+                            null,
+                            new MachineState(taken.state()),
+                            taken.layers(),
+                            taken.pausedUs());
                 }))
                 .thenCompose(stage -> stage);
     }
 
     /** Snapshots the disks of a stopped or sleeping VM. The VM may be started or removed once they are {@link #captured}. */
-    public CompletionStage<Snapshot> saveDisks(ResolvedSpec vm, Keeping options) {
+    public CompletionStage<Snapshot> saveDisks(ResolvedSpec vm, SnapshotOptions options) {
         Run run = begin(vm);
         Path links = DataLayout.onDisk(data, newTemporaryPath());
         return run.held
@@ -293,7 +305,7 @@ public final class Snapshotter {
         Path links = DataLayout.onDisk(data, safe);
         try {
             Files.createDirectories(safe.getParent());
-            Files.move(export.folder(), safe);
+            Files.move(export.directory(), safe);
             disks.link(vm, export.layers(), links);
             NativeFile save = vm.extras().persistentMemory() == null
                     ? null
@@ -312,7 +324,7 @@ public final class Snapshotter {
     }
 
     private static void release(Export export) {
-        delete(export.folder());
+        delete(export.directory());
         delete(export.links());
         try {
             if (export.save() != null) {
@@ -323,17 +335,17 @@ public final class Snapshotter {
         }
     }
 
-    private static void delete(Path folder) {
+    private static void delete(Path directory) {
         try {
-            FileTree.delete(folder);
+            FileTree.delete(directory);
         } catch (IOException e) {
-            LOG.warn("cannot delete the temporary snapshot files in {}: {}", folder, e.getMessage());
+            LOG.warn("cannot delete the temporary snapshot files in {}: {}", directory, e.getMessage());
         }
     }
 
-    private Path folder(ResolvedSpec vm, RemoteMachine machine) {
+    private Path directory(ResolvedSpec vm, RemoteMachine machine) {
         return DataLayout.isEncrypted(data)
-                ? DataLayout.workerRam(machine.workerFolder()).resolve("base-" + vm.name())
+                ? DataLayout.workerRam(machine.workerDirectory()).resolve("base-" + vm.name())
                 : directories.of(vm.name()).resolve("base");
     }
 }

@@ -1,11 +1,11 @@
 package dev.stardust.vm.spec;
 
-import static dev.stardust.vm.process.ProcessKind.BOTH;
+import static dev.stardust.vm.platform.ProcessKind.BOTH;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.hypervisor.boot.BootModule;
 import dev.stardust.hypervisor.boot.BootSpec;
-import dev.stardust.vm.process.RunsIn;
+import dev.stardust.vm.platform.RunsIn;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;

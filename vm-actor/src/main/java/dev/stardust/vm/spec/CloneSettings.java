@@ -1,7 +1,7 @@
 package dev.stardust.vm.spec;
 
-import dev.stardust.vm.network.ClusterInterface;
-import dev.stardust.vm.network.PortForward;
+import dev.stardust.vm.spec.network.ClusterInterface;
+import dev.stardust.vm.spec.network.PortForward;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -71,12 +71,12 @@ public record CloneSettings(
                         .filter(network -> network.cluster() != null)
                         .map(network -> confined(network, vm, prefix))
                         .toList())
-                .extras(vm.extras().withFolders(readOnly(vm.extras().folders())))
+                .extras(vm.extras().withDirectories(readOnly(vm.extras().folders())))
                 .build();
     }
 
-    public static List<FolderMount> readOnly(List<FolderMount> folders) {
-        return folders.stream().map(FolderMount::asReadOnly).toList();
+    public static List<BindMount> readOnly(List<BindMount> folders) {
+        return folders.stream().map(BindMount::asReadOnly).toList();
     }
 
     private VmSpec.Network confined(VmSpec.Network network, VmSpec vm, String prefix) {

@@ -1,12 +1,12 @@
 package dev.stardust.vm.spec;
 
-import static dev.stardust.vm.process.ProcessKind.BOTH;
+import static dev.stardust.vm.platform.ProcessKind.BOTH;
 
 import com.fasterxml.jackson.annotation.JsonCreator;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.hypervisor.kvm.CpuFeatureSet;
 import dev.stardust.hypervisor.kvm.CpuTemplate;
-import dev.stardust.vm.process.RunsIn;
+import dev.stardust.vm.platform.RunsIn;
 import java.util.Optional;
 
 /**

@@ -3,7 +3,7 @@ package dev.stardust.vm.spec;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.vm.network.PortForward;
+import dev.stardust.vm.spec.network.PortForward;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;

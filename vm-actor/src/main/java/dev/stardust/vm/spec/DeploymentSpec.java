@@ -2,7 +2,7 @@ package dev.stardust.vm.spec;
 
 import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.annotation.JsonInclude;
-import dev.stardust.vm.network.ClusterInterface;
+import dev.stardust.vm.spec.network.ClusterInterface;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -60,19 +60,19 @@ public record DeploymentSpec(
     public static DeploymentSpec parse(
             String fileName, String text, Map<String, Integer> counts, DeployOverrides overrides) {
         FieldReader.Errors errors = new FieldReader.Errors(fileName, null);
-        DeploymentSpec spec = read(errors, NodeParser.parse(fileName, text), counts, overrides);
+        DeploymentSpec spec = read(errors, DocumentParser.parse(fileName, text), counts, overrides);
         errors.throwIfAny();
         return spec;
     }
 
     static DeploymentSpec read(
-            FieldReader.Errors errors, Node document, Map<String, Integer> counts, DeployOverrides overrides) {
+            FieldReader.Errors errors, YamlNode document, Map<String, Integer> counts, DeployOverrides overrides) {
         return read(errors, document, counts, overrides, i -> "vms[" + i + "]");
     }
 
     private static DeploymentSpec read(
             FieldReader.Errors errors,
-            Node document,
+            YamlNode document,
             Map<String, Integer> counts,
             DeployOverrides overrides,
             IntFunction<String> pathOfEntry) {
@@ -84,7 +84,7 @@ public record DeploymentSpec(
         } else if (overrides.name() != null) {
             fields.error("name", "--name must be " + VmFields.NAME_RULE);
         }
-        List<Node> groups = fields.list("vms", MAX_VMS);
+        List<YamlNode> groups = fields.list("vms", MAX_VMS);
         boolean spreads = fields.flag("spread", false);
         Update update = Update.read(fields);
         String network = fields.text("network", null, ClusterInterface.NETWORK, ClusterInterface.NETWORK_RULE);
@@ -179,7 +179,7 @@ public record DeploymentSpec(
      *
      * @throws SpecException with the positions of the document's nodes
      */
-    public static DeploymentSpec of(Node document, IntFunction<String> pathOfEntry) {
+    public static DeploymentSpec of(YamlNode document, IntFunction<String> pathOfEntry) {
         FieldReader.Errors errors = new FieldReader.Errors(document.at().file(), null);
         DeploymentSpec spec = read(errors, document, Map.of(), DeployOverrides.NONE, pathOfEntry);
         errors.throwIfAny();

@@ -1,10 +1,10 @@
 package dev.stardust.vm.spec;
 
-import static dev.stardust.vm.process.ProcessKind.BOTH;
+import static dev.stardust.vm.platform.ProcessKind.BOTH;
 
 import dev.stardust.hypervisor.ratelimit.Rate;
 import dev.stardust.hypervisor.ratelimit.RateLimit;
-import dev.stardust.vm.process.RunsIn;
+import dev.stardust.vm.platform.RunsIn;
 
 /**
  * The I/O rate limit of a disk.

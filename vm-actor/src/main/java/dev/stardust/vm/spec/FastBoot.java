@@ -39,7 +39,7 @@ public enum FastBoot {
      * Returns the kernel options for the switches that differ from their defaults. Errors are recorded in the reader.
      */
     static String read(FieldReader vm) {
-        Node node = vm.map(FIELD);
+        YamlNode node = vm.map(FIELD);
         if (node == null) {
             return "";
         }

@@ -2,12 +2,12 @@ package dev.stardust.vm.spec;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.cluster.text.Sizes;
-import dev.stardust.vm.spec.Node.Entry;
-import dev.stardust.vm.spec.Node.Kind;
-import dev.stardust.vm.spec.Node.ListNode;
-import dev.stardust.vm.spec.Node.MapNode;
-import dev.stardust.vm.spec.Node.Position;
-import dev.stardust.vm.spec.Node.Scalar;
+import dev.stardust.vm.spec.YamlNode.Entry;
+import dev.stardust.vm.spec.YamlNode.Kind;
+import dev.stardust.vm.spec.YamlNode.ListNode;
+import dev.stardust.vm.spec.YamlNode.MapNode;
+import dev.stardust.vm.spec.YamlNode.Position;
+import dev.stardust.vm.spec.YamlNode.Scalar;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
@@ -24,7 +24,7 @@ import java.util.regex.Pattern;
  * as its default. {@link #finish} then reports the unknown fields.
  */
 final class FieldReader {
-    static final Node EMPTY_MAP = new MapNode(null, List.of());
+    static final YamlNode EMPTY_MAP = new MapNode(null, List.of());
 
     private static final int MAX_SHOWN = 40;
 
@@ -62,7 +62,7 @@ final class FieldReader {
         }
     }
 
-    FieldReader(Errors errors, String path, Node node) {
+    FieldReader(Errors errors, String path, YamlNode node) {
         this.errors = errors;
         this.path = path;
         this.at = node.at();
@@ -93,7 +93,7 @@ final class FieldReader {
     }
 
     /** Replaces the value of a field, if it is present. */
-    void rewrite(String field, UnaryOperator<Node> change) {
+    void rewrite(String field, UnaryOperator<YamlNode> change) {
         entries.computeIfPresent(field, (key, entry) -> new Entry(key, entry.at(), change.apply(entry.value())));
     }
 
@@ -106,7 +106,7 @@ final class FieldReader {
     /** Reads a string that matches the pattern. Numbers are accepted as strings. */
     String text(String field, String otherwise, Pattern pattern, String what) {
         declare(field, () -> DeploymentSchema.text(pattern, what));
-        Node node = take(field);
+        YamlNode node = take(field);
         if (node == null) {
             return otherwise;
         }
@@ -135,7 +135,7 @@ final class FieldReader {
         declare(
                 field,
                 () -> DeploymentSchema.type("integer").put("minimum", least).put("maximum", most));
-        Node node = take(field);
+        YamlNode node = take(field);
         if (node == null) {
             return otherwise;
         }
@@ -152,7 +152,7 @@ final class FieldReader {
 
     boolean flag(String field, boolean otherwise) {
         declare(field, () -> DeploymentSchema.type("boolean"));
-        Node node = take(field);
+        YamlNode node = take(field);
         if (node == null) {
             return otherwise;
         }
@@ -171,7 +171,7 @@ final class FieldReader {
     /** A size in MiB. */
     int sizeMib(String field, int otherwise, int leastMib, int mostMib, String what) {
         declare(field, () -> DeploymentSchema.type("string").put("description", what));
-        Node node = take(field);
+        YamlNode node = take(field);
         if (node == null) {
             return otherwise;
         }
@@ -186,9 +186,9 @@ final class FieldReader {
     }
 
     /** Reads the items of a list. An absent list is empty. */
-    List<Node> list(String field, int most) {
+    List<YamlNode> list(String field, int most) {
         declare(field, () -> DeploymentSchema.list(most, DeploymentSchema.type("string")));
-        Node node = take(field);
+        YamlNode node = take(field);
         if (node == null) {
             return errors.schema == null ? List.of() : List.of(EMPTY_MAP);
         }
@@ -217,7 +217,7 @@ final class FieldReader {
     /** Reads a list of strings that match the pattern. An absent list is empty. */
     List<String> texts(String field, int most, Pattern pattern, String what) {
         List<String> texts = new ArrayList<>();
-        for (Node node : list(field, most)) {
+        for (YamlNode node : list(field, most)) {
             if (node instanceof Scalar s
                     && s.kind() != Kind.NULL
                     && pattern.matcher(s.text()).matches()) {
@@ -231,7 +231,7 @@ final class FieldReader {
     }
 
     /** Returns a nested map for another reader, or null if the field is absent. */
-    Node map(String field) {
+    YamlNode map(String field) {
         return errors.schema == null ? take(field) : EMPTY_MAP;
     }
 
@@ -240,7 +240,7 @@ final class FieldReader {
         declare(field, () -> DeploymentSchema.type("object")
                 .put("maxProperties", most)
                 .set("additionalProperties", DeploymentSchema.type("string")));
-        Node node = take(field);
+        YamlNode node = take(field);
         if (node == null) {
             return Map.of();
         }
@@ -298,13 +298,13 @@ final class FieldReader {
         }
     }
 
-    private Node take(String field) {
+    private YamlNode take(String field) {
         known.add(field);
         Entry entry = entries.get(field);
         return entry == null ? null : entry.value();
     }
 
-    static String describe(Node node) {
+    static String describe(YamlNode node) {
         if (node instanceof MapNode) {
             return "a map";
         }

@@ -1,6 +1,6 @@
 package dev.stardust.vm.spec;
 
-import dev.stardust.vm.network.PortForward;
+import dev.stardust.vm.spec.network.PortForward;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;

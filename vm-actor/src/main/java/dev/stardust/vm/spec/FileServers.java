@@ -2,7 +2,7 @@ package dev.stardust.vm.spec;
 
 import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.hypervisor.boot.BootSpec;
-import dev.stardust.vm.network.ClusterInterface;
+import dev.stardust.vm.spec.network.ClusterInterface;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -140,19 +140,19 @@ public final class FileServers {
                 .boot(new Boot(null, null, "", BootSpec.Protocol.AUTO, null, List.of()))
                 .disks(List.of(new VmSpec.Disk(IMAGE, false, DiskLimit.NONE, ROOT_MIB)))
                 .networks(List.of(ISOLATED))
-                .extras(Extras.builder()
+                .extras(MachineOptions.builder()
                         .volumes(List.of(disk))
-                        .durability(Extras.REPLICATED)
+                        .durability(MachineOptions.REPLICATED)
                         .imageVolumes(
                                 clients.stream().anyMatch(vm -> vm.extras().imageVolumes() != null)
-                                        ? Extras.REPLICATED
+                                        ? MachineOptions.REPLICATED
                                         : null)
                         .fileServer(true)
                         .build())
                 .strict(clients.stream().anyMatch(VmSpec::strict))
                 .workload(SERVING)
-                .rules(Rules.builder()
-                        .restart(Rules.Restart.UNLESS_STOPPED)
+                .rules(RunPolicy.builder()
+                        .restart(RunPolicy.Restart.UNLESS_STOPPED)
                         .priority(HIGHEST_PRIORITY)
                         .minCopies(clients.stream().allMatch(vm -> vm.rules().minCopies() != null) ? 1 : null)
                         .startup(new Startup(entryOf(name), Startup.Role.SINGLE, Map.of()))

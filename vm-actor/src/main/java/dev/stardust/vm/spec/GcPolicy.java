@@ -43,7 +43,7 @@ public record GcPolicy(int idleS, List<String> before, int timeoutS) {
 
     /** Reads a VM's policy, or returns null if it has none. Errors are recorded in the reader. */
     static GcPolicy read(FieldReader vm) {
-        Node node = vm.map("gc");
+        YamlNode node = vm.map("gc");
         if (node == null) {
             return null;
         }

@@ -2,7 +2,7 @@ package dev.stardust.vm.spec;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.hypervisor.machine.MachineLayout;
-import dev.stardust.vm.device.DeviceKinds;
+import dev.stardust.vm.spec.device.DeviceKinds;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
@@ -61,7 +61,7 @@ public record Hardware(
         return new Hardware(bootCpus, bootMemoryMib, layout, cpus, folders, windowMib, elastic);
     }
 
-    public Hardware withFolders(Map<String, Integer> numbers) {
+    public Hardware withDirectories(Map<String, Integer> numbers) {
         return new Hardware(bootCpus, bootMemoryMib, layout, offlineCpus, numbers, windowMib, elastic);
     }
 

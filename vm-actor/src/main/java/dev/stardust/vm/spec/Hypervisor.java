@@ -1,13 +1,13 @@
 package dev.stardust.vm.spec;
 
-import static dev.stardust.vm.process.ProcessKind.BOTH;
+import static dev.stardust.vm.platform.ProcessKind.BOTH;
 
-import dev.stardust.vm.container.ContainerProfile;
-import dev.stardust.vm.driver.Capability;
-import dev.stardust.vm.driver.DriverProfile;
-import dev.stardust.vm.kvm.KvmProfile;
-import dev.stardust.vm.process.RunsIn;
-import dev.stardust.vm.qemu.QemuProfile;
+import dev.stardust.vm.platform.RunsIn;
+import dev.stardust.vm.spec.driver.Capability;
+import dev.stardust.vm.spec.driver.ContainerProfile;
+import dev.stardust.vm.spec.driver.DriverProfile;
+import dev.stardust.vm.spec.driver.KvmProfile;
+import dev.stardust.vm.spec.driver.QemuProfile;
 import java.util.Locale;
 
 /** The hypervisor that runs a VM. */

@@ -76,7 +76,7 @@ public final class ImageDeclarations {
                 .filter(use -> use.file() != null)
                 .forEach(use -> paths.remove(use.file().path()));
         List<VolumeMount> all = new ArrayList<>(vm.extras().volumes());
-        Boolean replicated = Extras.REPLICATED.equals(vm.extras().imageVolumes()) ? true : null;
+        Boolean replicated = MachineOptions.REPLICATED.equals(vm.extras().imageVolumes()) ? true : null;
         paths.forEach(path -> all.add(new VolumeMount(
                 VolumeMount.nameFor(vm.name(), path), path, false, 0, null, null, replicated, null, true)));
         if (paths.size() + vm.extras().mountPoints().size() > VmLimits.MAX_MOUNTS) {

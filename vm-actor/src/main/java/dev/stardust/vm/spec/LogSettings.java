@@ -14,7 +14,7 @@ public record LogSettings(int sizeMib, boolean journal) {
 
     /** Reads the field {@code log}. Returns null for the defaults. Errors are recorded in the reader. */
     static LogSettings read(FieldReader vm) {
-        Node node = vm.map("log");
+        YamlNode node = vm.map("log");
         if (node == null) {
             return null;
         }

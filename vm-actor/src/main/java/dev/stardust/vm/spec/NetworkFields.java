@@ -1,12 +1,12 @@
 package dev.stardust.vm.spec;
 
-import dev.stardust.vm.network.ClusterInterface;
-import dev.stardust.vm.network.EgressRule;
-import dev.stardust.vm.network.NicSpec;
-import dev.stardust.vm.network.PortForward;
-import dev.stardust.vm.network.PublishedPort;
-import dev.stardust.vm.spec.Node.MapNode;
-import dev.stardust.vm.spec.Node.Scalar;
+import dev.stardust.vm.spec.YamlNode.MapNode;
+import dev.stardust.vm.spec.YamlNode.Scalar;
+import dev.stardust.vm.spec.network.ClusterInterface;
+import dev.stardust.vm.spec.network.EgressRule;
+import dev.stardust.vm.spec.network.NicSpec;
+import dev.stardust.vm.spec.network.PortForward;
+import dev.stardust.vm.spec.network.PublishedPort;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -62,7 +62,7 @@ final class NetworkFields {
         if (file.network != null) {
             join(vm, file.prefix + file.network);
         }
-        List<Node> nodes = vm.list("networks", MAX_ENTRIES);
+        List<YamlNode> nodes = vm.list("networks", MAX_ENTRIES);
         for (int i = 0; i < nodes.size(); i++) {
             readEntry(new FieldReader(vm.errors(), vm.path("networks[" + i + "]"), nodes.get(i)));
         }
@@ -204,7 +204,7 @@ final class NetworkFields {
 
     private List<PublishedPort> ports(FieldReader in) {
         List<PublishedPort> ports = new ArrayList<>();
-        List<Node> nodes = in.list("ports", MAX_PORTS);
+        List<YamlNode> nodes = in.list("ports", MAX_PORTS);
         for (int i = 0; i < nodes.size(); i++) {
             try {
                 PublishedPort.parse(portText(in, i, nodes.get(i))).stream()
@@ -221,7 +221,7 @@ final class NetworkFields {
     }
 
     /** The schema lists only the text form, which can also set the mode. */
-    private static String portText(FieldReader in, int index, Node node) {
+    private static String portText(FieldReader in, int index, YamlNode node) {
         if (!(node instanceof MapNode map) || map.entries().isEmpty()) {
             return node instanceof Scalar scalar ? scalar.text() : FieldReader.describe(node);
         }

@@ -1,8 +1,8 @@
 package dev.stardust.vm.spec;
 
-import static dev.stardust.vm.process.ProcessKind.BOTH;
+import static dev.stardust.vm.platform.ProcessKind.BOTH;
 
-import dev.stardust.vm.process.RunsIn;
+import dev.stardust.vm.platform.RunsIn;
 
 /**
  * The persistent memory of a VM: memory in addition to its RAM, whose content survives a reboot.

@@ -22,7 +22,7 @@ final class PersistentMemoryFields {
 
     /** Returns null if the VM has no persistent memory. Errors are recorded in the reader. */
     static PersistentMemory read(FieldReader vm, int memoryMib, boolean balloon) {
-        Node node = vm.map(FIELD);
+        YamlNode node = vm.map(FIELD);
         boolean secureBoot = vm.flag("secureBoot", false);
         if (node == null) {
             if (secureBoot) {
@@ -80,16 +80,17 @@ final class PersistentMemoryFields {
     }
 
     /** Expands the short form {@code SIZE,KEY=VALUE,...}. */
-    private static Node asMap(Node node) {
-        if (!(node instanceof Node.Scalar scalar)) {
+    private static YamlNode asMap(YamlNode node) {
+        if (!(node instanceof YamlNode.Scalar scalar)) {
             return node;
         }
-        List<Node.Entry> entries = new ArrayList<>();
+        List<YamlNode.Entry> entries = new ArrayList<>();
         for (String part : scalar.text().split(",", -1)) {
             String[] pair = (entries.isEmpty() && !part.contains("=") ? "size=" + part : part).split("=", 2);
             String value = pair.length == 1 ? "" : pair[1].strip();
-            entries.add(new Node.Entry(pair[0].strip(), node.at(), new Node.Scalar(node.at(), Node.Kind.TEXT, value)));
+            entries.add(new YamlNode.Entry(
+                    pair[0].strip(), node.at(), new YamlNode.Scalar(node.at(), YamlNode.Kind.TEXT, value)));
         }
-        return new Node.MapNode(node.at(), entries);
+        return new YamlNode.MapNode(node.at(), entries);
     }
 }

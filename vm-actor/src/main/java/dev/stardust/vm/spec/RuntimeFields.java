@@ -1,6 +1,6 @@
 package dev.stardust.vm.spec;
 
-import dev.stardust.vm.device.DeviceKinds;
+import dev.stardust.vm.spec.device.DeviceKinds;
 import java.util.List;
 import java.util.Locale;
 import java.util.regex.Pattern;
@@ -28,7 +28,7 @@ final class RuntimeFields {
         }
         List<String> devices =
                 DeviceKinds.ALL.stream().map(kind -> kind.option().name()).toList();
-        Stream.of(VM_ONLY, Extras.VM_ONLY, Rules.VM_ONLY, devices)
+        Stream.of(VM_ONLY, MachineOptions.VM_ONLY, RunPolicy.VM_ONLY, devices)
                 .flatMap(List::stream)
                 .filter(in::has)
                 .forEach(field ->
@@ -42,7 +42,7 @@ final class RuntimeFields {
     }
 
     /** Errors are recorded in the reader. */
-    static void requireSupported(FieldReader in, Hypervisor hypervisor, Extras extras, Workload workload) {
+    static void requireSupported(FieldReader in, Hypervisor hypervisor, MachineOptions extras, Workload workload) {
         if (hypervisor != Hypervisor.CONTAINER) {
             return;
         }

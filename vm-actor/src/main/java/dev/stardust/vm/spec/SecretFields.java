@@ -1,9 +1,9 @@
 package dev.stardust.vm.spec;
 
-import dev.stardust.vm.spec.Node.Entry;
-import dev.stardust.vm.spec.Node.ListNode;
-import dev.stardust.vm.spec.Node.MapNode;
-import dev.stardust.vm.spec.Node.Scalar;
+import dev.stardust.vm.spec.YamlNode.Entry;
+import dev.stardust.vm.spec.YamlNode.ListNode;
+import dev.stardust.vm.spec.YamlNode.MapNode;
+import dev.stardust.vm.spec.YamlNode.Scalar;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
@@ -51,7 +51,7 @@ final class SecretFields {
         });
     }
 
-    private Node replaced(FieldReader in, String field, Node node) {
+    private YamlNode replaced(FieldReader in, String field, YamlNode node) {
         if (!(node instanceof MapNode)) {
             return node;
         }
@@ -63,7 +63,7 @@ final class SecretFields {
             fields.error("secret", "the variables and arguments of a VM must use one version of " + use.secret());
         }
         uses.add(use);
-        return new Scalar(node.at(), Node.Kind.TEXT, use.placeholder());
+        return new Scalar(node.at(), YamlNode.Kind.TEXT, use.placeholder());
     }
 
     /** Reads {@code secrets}, and returns those that are files of a host. */
@@ -87,7 +87,7 @@ final class SecretFields {
 
     void readFiles(FieldReader in) {
         Set<String> paths = new HashSet<>();
-        List<Node> nodes = in.list("files", MAX_FILES);
+        List<YamlNode> nodes = in.list("files", MAX_FILES);
         for (int i = 0; i < nodes.size(); i++) {
             FieldReader file = new FieldReader(in.errors(), in.path("files[" + i + "]"), nodes.get(i));
             String path = file.requiredText("path", PATH, "an absolute path in the guest");
@@ -123,7 +123,7 @@ final class SecretFields {
     }
 
     /** Each file needs a volume of its own, because the volume's entries have fixed names. */
-    static void requireVolumes(FieldReader in, Extras extras, Workload workload) {
+    static void requireVolumes(FieldReader in, MachineOptions extras, Workload workload) {
         Set<String> free = new HashSet<>();
         extras.volumes().stream().filter(mount -> !mount.readOnly()).forEach(mount -> free.add(mount.path()));
         extras.shares().stream().filter(mount -> !mount.readOnly()).forEach(mount -> free.add(mount.path()));

@@ -11,13 +11,13 @@ final class SetupFields {
     private static final int NOT_GIVEN = -1;
     private static final int MAX_HOSTS = 100;
     private static final int MAX_SERVERS = 3;
-    private static final int MAX_FOLDERS = 16;
+    private static final int MAX_DIRECTORIES = 16;
     private static final int MAX_STOP_S = 24 * 3600;
 
     private static final Pattern HOST_NAME = Pattern.compile("[A-Za-z0-9_]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9_])?");
     private static final Pattern SERVER = Pattern.compile("[0-9]{1,3}(\\.[0-9]{1,3}){3}|[0-9A-Fa-f:.]*:[0-9A-Fa-f:.]*");
     private static final Pattern HOST_ADDRESS = Pattern.compile("host-gateway|" + SERVER.pattern());
-    private static final Pattern FOLDER = Pattern.compile("/[^\\x00:]{1,1000}(:[\\x21-\\x7e]{1,1000})?");
+    private static final Pattern DIRECTORY = Pattern.compile("/[^\\x00:]{1,1000}(:[\\x21-\\x7e]{1,1000})?");
     private static final Pattern SIGNAL = Pattern.compile("[A-Za-z0-9+-]{1,12}");
 
     private static final int MAX_SYSCTLS = 64;
@@ -38,9 +38,9 @@ final class SetupFields {
                 "expected an entry like 'name: 10.0.0.5' or 'name: host-gateway'");
         List<String> dns = in.texts("dns", MAX_SERVERS, SERVER, "the IP address of a name server");
         Map<String, String> tmpfs = new LinkedHashMap<>();
-        for (String folder :
-                in.texts("tmpfs", MAX_FOLDERS, FOLDER, "a mount point like /cache or /cache:size=64m,exec")) {
-            String[] parts = folder.split(":", 2);
+        for (String directory :
+                in.texts("tmpfs", MAX_DIRECTORIES, DIRECTORY, "a mount point like /cache or /cache:size=64m,exec")) {
+            String[] parts = directory.split(":", 2);
             tmpfs.put(parts[0], parts.length == 1 ? "" : parts[1]);
         }
         boolean readOnly = in.flag("readOnly", false);

@@ -1,8 +1,8 @@
 package dev.stardust.vm.spec;
 
-import static dev.stardust.vm.process.ProcessKind.BOTH;
+import static dev.stardust.vm.platform.ProcessKind.BOTH;
 
-import dev.stardust.vm.process.RunsIn;
+import dev.stardust.vm.platform.RunsIn;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;

@@ -20,7 +20,7 @@ import java.util.regex.Pattern;
  * @param keepHourly retains the newest snapshot of each hour, for this many hours that have a snapshot
  * @param keepDaily does the same for days in UTC
  */
-public record SnapshotPolicy(long everyS, int keepLast, int keepHourly, int keepDaily, Keeping how) {
+public record SnapshotPolicy(long everyS, int keepLast, int keepHourly, int keepDaily, SnapshotOptions how) {
     private static final Pattern EVERY = Pattern.compile("hourly|daily|[1-9][0-9]{0,3} ?[smhd]");
     private static final Pattern INCLUDE = Pattern.compile("all|disks");
     private static final int MOST_KEPT = 1_000;
@@ -28,7 +28,7 @@ public record SnapshotPolicy(long everyS, int keepLast, int keepHourly, int keep
 
     /** Reads a VM's policy, or returns null if it has none. Errors are recorded in the reader. */
     static SnapshotPolicy read(FieldReader vm) {
-        Node node = vm.map("snapshots");
+        YamlNode node = vm.map("snapshots");
         if (node == null) {
             return null;
         }
@@ -44,11 +44,11 @@ public record SnapshotPolicy(long everyS, int keepLast, int keepHourly, int keep
         return policy;
     }
 
-    private static Keeping options(FieldReader in) {
-        Keeping options = new Keeping(
+    private static SnapshotOptions options(FieldReader in) {
+        SnapshotOptions options = new SnapshotOptions(
                 in.flag("quiesce", false),
                 in.text("include", "all", INCLUDE, "all or disks").equals("disks"),
-                in.wholeNumber("level", 0, 1, Keeping.HIGHEST_LEVEL));
+                in.wholeNumber("level", 0, 1, SnapshotOptions.HIGHEST_LEVEL));
         boolean devices = in.flag("includeDevices", !options.disksAlone());
         try {
             return options.including(devices, in.flag("includeCpuState", devices && !options.disksAlone()));

@@ -29,7 +29,7 @@ public final class StartOrder {
     private final Map<String, Startup.Condition> awaited = new HashMap<>();
 
     /** A dependency that is not among these VMs is ignored. */
-    public StartOrder(Stream<Rules> vms) {
+    public StartOrder(Stream<RunPolicy> vms) {
         this(vms, Stream.empty());
     }
 
@@ -37,7 +37,7 @@ public final class StartOrder {
      * Orders the VMs that start while others of their deployment stay stopped, such as a finished job. A VM that depends on a
      * stopped one inherits its dependencies.
      */
-    public StartOrder(Stream<Rules> vms, Stream<Rules> stopped) {
+    public StartOrder(Stream<RunPolicy> vms, Stream<RunPolicy> stopped) {
         Map<String, Startup> started = byEntry(vms);
         Map<String, Startup> skipped = byEntry(stopped);
         skipped.keySet().removeAll(started.keySet());
@@ -70,9 +70,9 @@ public final class StartOrder {
         }
     }
 
-    private static Map<String, Startup> byEntry(Stream<Rules> vms) {
+    private static Map<String, Startup> byEntry(Stream<RunPolicy> vms) {
         Map<String, Startup> all = new LinkedHashMap<>();
-        vms.map(Rules::startup).filter(Objects::nonNull).forEach(vm -> all.putIfAbsent(vm.entry(), vm));
+        vms.map(RunPolicy::startup).filter(Objects::nonNull).forEach(vm -> all.putIfAbsent(vm.entry(), vm));
         return all;
     }
 
@@ -92,7 +92,7 @@ public final class StartOrder {
     }
 
     /** Returns whether a VM waits for another one. Both must be among the ordered VMs. */
-    public boolean waitsFor(Rules vm, Rules other) {
+    public boolean waitsFor(RunPolicy vm, RunPolicy other) {
         return vm.startup() != null
                 && other.startup() != null
                 && needs(vm.startup().entry()).contains(other.startup().entry());
@@ -105,7 +105,7 @@ public final class StartOrder {
     }
 
     /** Groups VMs by stage, the first stage first. VMs of different revisions may form a cycle, and are then in the first. */
-    public <T> List<List<T>> stages(Collection<T> vms, Function<T, Rules> rules) {
+    public <T> List<List<T>> stages(Collection<T> vms, Function<T, RunPolicy> rules) {
         return List.copyOf(vms.stream()
                 .collect(Collectors.groupingBy(
                         vm -> stageOf(rules.apply(vm).startup()), TreeMap::new, Collectors.toList()))
@@ -117,7 +117,7 @@ public final class StartOrder {
     }
 
     /** Returns the state that a deploy must wait for; empty if nothing depends on the VM, unless it is a job without a schedule. */
-    public Optional<Startup.Condition> awaited(Rules vm) {
+    public Optional<Startup.Condition> awaited(RunPolicy vm) {
         return Optional.ofNullable(vm.startup())
                 .filter(startup -> entries.containsKey(startup.entry()))
                 .map(startup -> startup.role() == Startup.Role.JOB && vm.schedule() == null
@@ -126,7 +126,7 @@ public final class StartOrder {
     }
 
     /** Whether {@code job} has finished before {@code other} starts, because {@code other} depends on it, also indirectly. */
-    public boolean finishesBefore(Rules job, Rules other) {
+    public boolean finishesBefore(RunPolicy job, RunPolicy other) {
         if (job.startup() == null
                 || job.startup().role() != Startup.Role.JOB
                 || job.schedule() != null

@@ -40,14 +40,14 @@ public record Startup(String entry, Role role, Map<String, Condition> dependsOn)
     }
 
     /** Reads a VM's fields {@code job} and {@code dependsOn}. Errors are recorded in the reader. */
-    static Startup read(FieldReader vm, String entry, Rules rules) {
+    static Startup read(FieldReader vm, String entry, RunPolicy rules) {
         boolean job = vm.flag("job", rules.schedule() != null);
         if (!job && rules.schedule() != null) {
             vm.error("schedule", "only a job can have a schedule: remove 'job: false'");
         }
         if (job
-                && rules.restart() != Rules.Restart.NEVER
-                && (rules.restart() != Rules.Restart.ON_FAILURE || rules.tries() == 0)) {
+                && rules.restart() != RunPolicy.Restart.NEVER
+                && (rules.restart() != RunPolicy.Restart.ON_FAILURE || rules.tries() == 0)) {
             vm.error("restart", "a job must be able to finish or fail: use 'on-failure:N', or remove 'restart'");
         }
         if (job && rules.idleTimeoutS() != null) {

@@ -46,7 +46,7 @@ public record Update(
 
     /** Reads the {@code update} field, or returns null if it is absent. Errors are recorded in the reader. */
     static Update read(FieldReader file) {
-        Node node = file.map("update");
+        YamlNode node = file.map("update");
         if (node == null) {
             return null;
         }

@@ -3,7 +3,7 @@ package dev.stardust.vm.spec;
 import dev.stardust.hypervisor.boot.BootSpec;
 import dev.stardust.hypervisor.kvm.CpuTemplate;
 import dev.stardust.hypervisor.memory.MemoryLayout;
-import dev.stardust.vm.network.PublishedPort;
+import dev.stardust.vm.spec.network.PublishedPort;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -74,7 +74,7 @@ final class VmFields {
         Boot boot = boot(in);
         List<VmSpec.Disk> disks = disks(in, image);
         List<VmSpec.Network> networks = NetworkFields.read(in, file, name);
-        Extras extras = Extras.read(in, cpus.count(), memoryMib, file);
+        MachineOptions extras = MachineOptions.read(in, cpus.count(), memoryMib, file);
         if (!extras.shares().isEmpty() && networks.isEmpty()) {
             networks = List.of(FileServers.ISOLATED);
         } else if (!extras.shares().isEmpty() && networks.get(0).cluster() == null) {
@@ -82,8 +82,8 @@ final class VmFields {
                     "volumes",
                     "a VM with a shared volume cannot have only NAT or a bridge: add 'network: NAME' to the file");
         }
-        Rules rules = placed(
-                Rules.read(in, file.recreate, extras.replicatesDisks()),
+        RunPolicy rules = placed(
+                RunPolicy.read(in, file.recreate, extras.replicatesDisks()),
                 file.prefix,
                 in.has("count") ? networks : List.of());
         boolean strict =
@@ -108,12 +108,12 @@ final class VmFields {
                     "snapshots",
                     "a VM with a host directory or 'boot: bios' cannot be snapshotted: remove 'snapshots'");
         }
-        if (extras.replicatesDisks() && rules.from() == Rules.Origin.SNAPSHOT) {
+        if (extras.replicatesDisks() && rules.from() == RunPolicy.Origin.SNAPSHOT) {
             in.error(
                     "restartFrom",
                     "a VM with 'durability: replicated' restarts from its replicas, which are newer than any snapshot: remove 'restartFrom'");
         }
-        if (extras.replicatesDisks() && base == null && (!rules.runsAgain() || rules.from() == Rules.Origin.HOST)) {
+        if (extras.replicatesDisks() && base == null && (!rules.runsAgain() || rules.from() == RunPolicy.Origin.HOST)) {
             in.error(
                     "durability",
                     "only a failover reads the replicas, and this VM would never fail over: set a restart policy such as 'always', without 'restartFrom: host'");
@@ -175,7 +175,7 @@ final class VmFields {
     }
 
     /** Replicas that publish a port in host mode cannot share a host. */
-    private static Rules placed(Rules rules, String prefix, List<VmSpec.Network> ofReplicas) {
+    private static RunPolicy placed(RunPolicy rules, String prefix, List<VmSpec.Network> ofReplicas) {
         boolean hostMode = ofReplicas.stream()
                 .anyMatch(network -> network.cluster() != null
                         && network.cluster().ports().stream().anyMatch(PublishedPort::hostMode));
@@ -186,7 +186,7 @@ final class VmFields {
     }
 
     /** Rejects a tmpfs that would cover the mount point of a volume, a host directory or the persistent memory. */
-    private static void requireNoneHidden(FieldReader in, Extras extras, Workload workload) {
+    private static void requireNoneHidden(FieldReader in, MachineOptions extras, Workload workload) {
         GuestSetup guest = workload.guest();
         workload.secretUses().stream()
                 .filter(use -> use.file() != null && guest.hides(use.file().path()))
@@ -247,7 +247,7 @@ final class VmFields {
 
     private static List<Boot.Loaded> modules(FieldReader in) {
         List<Boot.Loaded> modules = new ArrayList<>();
-        for (Node node : in.list("modules", Boot.MOST_MODULES)) {
+        for (YamlNode node : in.list("modules", Boot.MOST_MODULES)) {
             FieldReader module = new FieldReader(in.errors(), in.path("modules[" + modules.size() + "]"), node);
             modules.add(new Boot.Loaded(
                     module.requiredText("path", PATH, "the absolute path of a file on the hosts"),
@@ -288,7 +288,7 @@ final class VmFields {
                     "diskSize",
                     "applies to the disk created from 'image': set 'image', or set 'size' on an entry of 'disks'");
         }
-        List<Node> more = in.list("disks", VmLimits.MAX_DISKS - disks.size());
+        List<YamlNode> more = in.list("disks", VmLimits.MAX_DISKS - disks.size());
         for (int i = 0; i < more.size(); i++) {
             FieldReader disk = new FieldReader(in.errors(), in.path("disks[" + i + "]"), more.get(i));
             String of = disk.requiredText("image", NAME, "an image name");

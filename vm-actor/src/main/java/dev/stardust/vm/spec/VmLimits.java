@@ -15,7 +15,7 @@ public final class VmLimits {
     private VmLimits() {}
 
     /** Returns the least memory with which a VM can boot. */
-    public static int minMemoryMib(Extras extras) {
+    public static int minMemoryMib(MachineOptions extras) {
         return extras.persistentMemory() == null
                 ? VmFields.LEAST_MEMORY_MIB
                 : PersistentMemoryFields.neededMib(extras.persistentMemory().maxMib());

@@ -2,8 +2,8 @@ package dev.stardust.vm.spec;
 
 import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.annotation.JsonInclude;
-import dev.stardust.vm.network.ClusterInterface;
-import dev.stardust.vm.network.PortForward;
+import dev.stardust.vm.spec.network.ClusterInterface;
+import dev.stardust.vm.spec.network.PortForward;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -34,14 +34,14 @@ public record VmSpec(
         Boot boot,
         List<Disk> disks,
         List<Network> networks,
-        Extras extras,
+        MachineOptions extras,
         boolean strict,
         Map<String, String> labels,
         String spread,
         Hypervisor hypervisor,
         Workload workload,
         @JsonIgnore SnapshotPolicy snapshots,
-        @JsonIgnore Rules rules,
+        @JsonIgnore RunPolicy rules,
         @JsonIgnore String replicaGroup) {
     public VmSpec {
         disks = List.copyOf(disks);
@@ -72,8 +72,8 @@ public record VmSpec(
      *
      * @param changes the command, variables, user and working directory that replace this VM's
      */
-    public VmSpec oneOff(String other, Workload changes, List<VolumeMount> volumes, List<FolderMount> folders) {
-        Extras mounts = extras.withVolumes(volumes).withFolders(folders);
+    public VmSpec oneOff(String other, Workload changes, List<VolumeMount> volumes, List<BindMount> folders) {
+        MachineOptions mounts = extras.withVolumes(volumes).withDirectories(folders);
         Map<String, String> variables = new LinkedHashMap<>(workload.variables());
         variables.putAll(changes.variables());
         Workload.Builder next = workload.toBuilder()
@@ -114,7 +114,7 @@ public record VmSpec(
                         .build())
                 .spread(null)
                 .snapshots(null)
-                .rules(Rules.builder()
+                .rules(RunPolicy.builder()
                         .require(rules.require())
                         .minCopies(rules.minCopies())
                         .build())
@@ -190,14 +190,14 @@ public record VmSpec(
         private Boot boot;
         private List<Disk> disks = List.of();
         private List<Network> networks = List.of();
-        private Extras extras = Extras.NONE;
+        private MachineOptions extras = MachineOptions.NONE;
         private boolean strict;
         private Map<String, String> labels = Map.of();
         private String spread;
         private Hypervisor hypervisor = Hypervisor.AUTO;
         private Workload workload = Workload.OF_IMAGE;
         private SnapshotPolicy snapshots;
-        private Rules rules = Rules.NONE;
+        private RunPolicy rules = RunPolicy.NONE;
         private String replicaGroup;
 
         private Builder() {}
@@ -237,7 +237,7 @@ public record VmSpec(
             return this;
         }
 
-        Builder extras(Extras value) {
+        Builder extras(MachineOptions value) {
             extras = value;
             return this;
         }
@@ -272,7 +272,7 @@ public record VmSpec(
             return this;
         }
 
-        Builder rules(Rules value) {
+        Builder rules(RunPolicy value) {
             rules = value;
             return this;
         }

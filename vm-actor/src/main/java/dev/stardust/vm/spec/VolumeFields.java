@@ -14,7 +14,7 @@ import java.util.regex.Pattern;
  * @param folders host directories
  * @param shares volumes that several VMs use at once
  */
-record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders, List<SharedMount> shares) {
+record VolumeFields(List<VolumeMount> volumes, List<BindMount> folders, List<SharedMount> shares) {
     private static final Pattern SUBPATH = Pattern.compile("(?!(.*/)?\\.{0,2}(/|$))[^\\p{Cntrl}]{1,1024}");
 
     static final Pattern DURABILITY = Pattern.compile("local|replicated");
@@ -26,14 +26,14 @@ record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders, List<S
         VolumeFields all = new VolumeFields(new ArrayList<>(), new ArrayList<>(), new ArrayList<>());
         Set<String> names = new HashSet<>();
         Set<String> paths = new HashSet<>();
-        List<Node> nodes = in.list("volumes", VmLimits.MAX_MOUNTS);
+        List<YamlNode> nodes = in.list("volumes", VmLimits.MAX_MOUNTS);
         for (int i = 0; i < nodes.size(); i++) {
             FieldReader fields = new FieldReader(in.errors(), in.path("volumes[" + i + "]"), nodes.get(i));
             String path;
             if (fields.has("folder")) {
-                FolderMount folder = folder(fields);
-                path = folder.path();
-                all.folders.add(folder);
+                BindMount directory = directory(fields);
+                path = directory.path();
+                all.folders.add(directory);
             } else {
                 boolean shared = fields.flag("shared", false);
                 String subpath =
@@ -64,15 +64,15 @@ record VolumeFields(List<VolumeMount> volumes, List<FolderMount> folders, List<S
         return all;
     }
 
-    private static FolderMount folder(FieldReader fields) {
-        String folder = fields.requiredText("folder", ANY, "the path of a host directory");
-        note(fields, "folder", folder.isEmpty() ? "" : FolderMount.wrongFolder(folder));
+    private static BindMount directory(FieldReader fields) {
+        String directory = fields.requiredText("folder", ANY, "the path of a host directory");
+        note(fields, "folder", directory.isEmpty() ? "" : BindMount.wrongDirectory(directory));
         if (fields.has("name")) {
             fields.error("name", "set either 'name' (a named volume) or 'folder' (a host directory), not both");
         }
-        FolderMount mount = new FolderMount(
-                folder,
-                path(fields, FolderMount::wrongPath),
+        BindMount mount = new BindMount(
+                directory,
+                path(fields, BindMount::wrongPath),
                 fields.flag("readOnly", false),
                 fields.text("type", "directory", TYPE, "directory or file").equals("file") ? true : null,
                 fields.flag("locks", true) ? null : true);

@@ -57,7 +57,7 @@ final class WorkloadFields {
     private static Map<String, String> variables(FieldReader in, SecretFields secrets) {
         Map<String, String> all = new LinkedHashMap<>(
                 in.texts("env", MAX_VARIABLES, VARIABLE, TEXT, "expected an environment variable like 'NAME: value'"));
-        Node node = in.map("envFrom");
+        YamlNode node = in.map("envFrom");
         if (node != null) {
             FieldReader from = new FieldReader(in.errors(), in.path("envFrom"), node);
             secrets.readVariables(from);
@@ -92,7 +92,7 @@ final class WorkloadFields {
     }
 
     private static HealthCheck health(FieldReader in, SecretFields secrets) {
-        Node node = in.map("health");
+        YamlNode node = in.map("health");
         if (node == null) {
             return null;
         }

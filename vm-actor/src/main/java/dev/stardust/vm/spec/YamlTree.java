@@ -1,11 +1,11 @@
 package dev.stardust.vm.spec;
 
-import dev.stardust.vm.spec.Node.Entry;
-import dev.stardust.vm.spec.Node.Kind;
-import dev.stardust.vm.spec.Node.ListNode;
-import dev.stardust.vm.spec.Node.MapNode;
-import dev.stardust.vm.spec.Node.Position;
-import dev.stardust.vm.spec.Node.Scalar;
+import dev.stardust.vm.spec.YamlNode.Entry;
+import dev.stardust.vm.spec.YamlNode.Kind;
+import dev.stardust.vm.spec.YamlNode.ListNode;
+import dev.stardust.vm.spec.YamlNode.MapNode;
+import dev.stardust.vm.spec.YamlNode.Position;
+import dev.stardust.vm.spec.YamlNode.Scalar;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -28,7 +28,7 @@ import org.yaml.snakeyaml.parser.ParserImpl;
 import org.yaml.snakeyaml.reader.StreamReader;
 import org.yaml.snakeyaml.resolver.Resolver;
 
-/** Parses one YAML document into a {@link Node} tree, in which aliases and merge keys are expanded. */
+/** Parses one YAML document into a {@link YamlNode} tree, in which aliases and merge keys are expanded. */
 final class YamlTree {
     /** The most that aliases may add to a document. A value counts as its characters plus {@link #VALUE_SIZE}. */
     static final int MAX_EXPANSION = 8 << 20;
@@ -37,7 +37,7 @@ final class YamlTree {
     private static final Resolver RESOLVER = new Resolver();
 
     /** A value with its expanded size, and the number of levels below it. */
-    private record Sized(Node node, long size, int height) {}
+    private record Sized(YamlNode node, long size, int height) {}
 
     private final String file;
     private final boolean compose;
@@ -52,7 +52,7 @@ final class YamlTree {
     }
 
     /** @param compose whether tags are accepted, and a missing value is null instead of an empty string */
-    static Node parse(String file, String text, boolean compose) {
+    static YamlNode parse(String file, String text, boolean compose) {
         try {
             return new YamlTree(file, text, compose).document();
         } catch (MarkedYAMLException e) {
@@ -65,12 +65,12 @@ final class YamlTree {
         }
     }
 
-    private Node document() {
+    private YamlNode document() {
         parser.getEvent();
         if (parser.getEvent().is(Event.ID.StreamEnd)) {
             throw error(position(file, null), "the document is empty");
         }
-        Node node = value(0).node();
+        YamlNode node = value(0).node();
         parser.getEvent();
         if (!parser.getEvent().is(Event.ID.StreamEnd)) {
             throw error(
@@ -95,7 +95,7 @@ final class YamlTree {
             if (!compose) {
                 throw error(at, "tags (!) are not supported");
             }
-            value = new Sized(new Node.Tagged(at, tag, value.node()), value.size(), value.height());
+            value = new Sized(new YamlNode.Tagged(at, tag, value.node()), value.size(), value.height());
         }
         if (event.getAnchor() != null) {
             anchors.put(event.getAnchor(), value);
@@ -122,8 +122,8 @@ final class YamlTree {
     }
 
     private static void requireDepth(int depth, Position at) {
-        if (depth > NodeParser.MAX_DEPTH) {
-            throw error(at, "the nesting depth exceeds " + NodeParser.MAX_DEPTH + " levels");
+        if (depth > DocumentParser.MAX_DEPTH) {
+            throw error(at, "the nesting depth exceeds " + DocumentParser.MAX_DEPTH + " levels");
         }
     }
 
@@ -143,7 +143,7 @@ final class YamlTree {
     }
 
     private Sized collection(boolean map, Position at, int depth) {
-        List<Node> items = new ArrayList<>();
+        List<YamlNode> items = new ArrayList<>();
         long size = VALUE_SIZE;
         int height = 0;
         while (!parser.checkEvent(map ? Event.ID.MappingEnd : Event.ID.SequenceEnd)) {
@@ -157,19 +157,19 @@ final class YamlTree {
     }
 
     /** A map's own keys take precedence over merged ones, and earlier merged maps over later ones. */
-    private static List<Entry> entries(List<Node> keysAndValues) {
+    private static List<Entry> entries(List<YamlNode> keysAndValues) {
         List<Entry> own = new ArrayList<>();
         List<Entry> merged = new ArrayList<>();
         for (int i = 0; i < keysAndValues.size(); i += 2) {
             if (!(keysAndValues.get(i) instanceof Scalar key)) {
                 throw error(keysAndValues.get(i).at(), "a key must be a string. Quote a value that starts with {{");
             }
-            Node value = keysAndValues.get(i + 1);
+            YamlNode value = keysAndValues.get(i + 1);
             if (!key.text().equals("<<")) {
                 own.add(new Entry(key.text(), key.at(), value));
                 continue;
             }
-            for (Node source : value instanceof ListNode list ? list.items() : List.of(value)) {
+            for (YamlNode source : value instanceof ListNode list ? list.items() : List.of(value)) {
                 if (!(source instanceof MapNode map)) {
                     throw error(key.at(), "the merge key << needs a map or a list of maps");
                 }

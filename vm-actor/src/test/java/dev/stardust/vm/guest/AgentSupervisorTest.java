@@ -4,13 +4,13 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.vm.agent.ExitStatus;
-import dev.stardust.vm.agent.WorkloadStatus;
-import dev.stardust.vm.agent.WorkloadStatus.State;
 import dev.stardust.vm.guest.AgentSupervisor.Do;
 import dev.stardust.vm.guest.AgentSupervisor.Exit;
 import dev.stardust.vm.guest.AgentSupervisor.Report;
 import dev.stardust.vm.guest.AgentSupervisor.Step;
+import dev.stardust.vm.guest.agent.ExitStatus;
+import dev.stardust.vm.guest.agent.WorkloadStatus;
+import dev.stardust.vm.guest.agent.WorkloadStatus.State;
 import dev.stardust.vm.spec.HealthCheck;
 import java.util.ArrayList;
 import java.util.List;
@@ -31,145 +31,148 @@ class AgentSupervisorTest {
     }
 
     /** Connects, and skips the step that caches the boot. */
-    private static List<Step> connect(AgentSupervisor care, long ms) {
-        List<Step> steps = care.connected(ms);
-        return steps.equals(List.of(Do.KEEP_BOOT)) ? care.bootCached(ms) : steps;
+    private static List<Step> connect(AgentSupervisor policies, long ms) {
+        List<Step> steps = policies.connected(ms);
+        return steps.equals(List.of(Do.KEEP_BOOT)) ? policies.bootCached(ms) : steps;
     }
 
     /** Advances the clock to the next wake-up. */
-    private List<Step> sleep(AgentSupervisor care) {
-        assertTrue(care.wakeAtMs() >= nowMs && care.wakeAtMs() < Long.MAX_VALUE, "woken at " + care.wakeAtMs());
-        nowMs = care.wakeAtMs();
-        return care.wake(nowMs);
+    private List<Step> sleep(AgentSupervisor policies) {
+        assertTrue(
+                policies.wakeAtMs() >= nowMs && policies.wakeAtMs() < Long.MAX_VALUE,
+                "woken at " + policies.wakeAtMs());
+        nowMs = policies.wakeAtMs();
+        return policies.wake(nowMs);
     }
 
     @Test
     void setsIdentityOfCloneFirstOnEveryConnection() {
-        AgentSupervisor care = new AgentSupervisor(true, false, false, null);
-        care.begin();
+        AgentSupervisor policies = new AgentSupervisor(true, false, false, null);
+        policies.begin();
         for (int i = 0; i < 2; i++) {
-            assertEquals(List.of(Do.IDENTIFY, Do.SET_TIME), connect(care, nowMs).subList(0, 2));
-            care.lost(nowMs);
-            sleep(care);
+            assertEquals(
+                    List.of(Do.IDENTIFY, Do.SET_TIME), connect(policies, nowMs).subList(0, 2));
+            policies.lost(nowMs);
+            sleep(policies);
         }
     }
 
     @Test
     void guestWithoutCommandBecomesReadyAndGetsTime() {
-        AgentSupervisor care = new AgentSupervisor(false, false, false, null);
-        assertEquals(List.of(Do.CONNECT), care.begin());
-        assertEquals(List.of(Do.SET_TIME, READY, STARTED), connect(care, nowMs));
+        AgentSupervisor policies = new AgentSupervisor(false, false, false, null);
+        assertEquals(List.of(Do.CONNECT), policies.begin());
+        assertEquals(List.of(Do.SET_TIME, READY, STARTED), connect(policies, nowMs));
     }
 
     @Test
     void mountsVolumesFirstOnEveryConnection() {
-        AgentSupervisor care = new AgentSupervisor(false, true, true, null);
-        care.begin();
-        assertEquals(List.of(Do.SET_TIME, Do.PREPARE), connect(care, nowMs));
-        assertFalse(care.isUp(), "nobody gets at a guest whose volumes are not there");
-        assertEquals(List.of(READY, Do.ASK_WORKLOAD), care.prepared(nowMs));
-        assertEquals(List.of(AWAY), care.lost(nowMs));
-        assertEquals(List.of(Do.CONNECT), sleep(care));
-        assertEquals(List.of(Do.SET_TIME, Do.PREPARE), connect(care, nowMs));
+        AgentSupervisor policies = new AgentSupervisor(false, true, true, null);
+        policies.begin();
+        assertEquals(List.of(Do.SET_TIME, Do.PREPARE), connect(policies, nowMs));
+        assertFalse(policies.isUp(), "nobody gets at a guest whose volumes are not there");
+        assertEquals(List.of(READY, Do.ASK_WORKLOAD), policies.prepared(nowMs));
+        assertEquals(List.of(AWAY), policies.lost(nowMs));
+        assertEquals(List.of(Do.CONNECT), sleep(policies));
+        assertEquals(List.of(Do.SET_TIME, Do.PREPARE), connect(policies, nowMs));
     }
 
     @Test
     void failedMountStopsVm() {
         for (boolean command : List.of(true, false)) {
-            AgentSupervisor care = new AgentSupervisor(false, true, command, null);
-            care.begin();
-            connect(care, nowMs);
-            assertEquals(List.of(new Exit("no disk", 125, 19)), care.notPrepared("no disk", 19));
-            assertEquals(List.of(), care.notPrepared("no disk", 19), "told once");
+            AgentSupervisor policies = new AgentSupervisor(false, true, command, null);
+            policies.begin();
+            connect(policies, nowMs);
+            assertEquals(List.of(new Exit("no disk", 125, 19)), policies.notPrepared("no disk", 19));
+            assertEquals(List.of(), policies.notPrepared("no disk", 19), "told once");
         }
     }
 
     @Test
     void backsOffWhileGuestBoots() {
-        AgentSupervisor care = new AgentSupervisor(false, false, false, null);
-        care.begin();
+        AgentSupervisor policies = new AgentSupervisor(false, false, false, null);
+        policies.begin();
         long lastDelay = 0;
         for (int i = 0; i < 20; i++) {
             long before = nowMs;
-            assertEquals(List.of(), care.notConnected(nowMs));
-            assertEquals(List.of(Do.CONNECT), sleep(care));
+            assertEquals(List.of(), policies.notConnected(nowMs));
+            assertEquals(List.of(Do.CONNECT), sleep(policies));
             assertTrue(nowMs - before >= lastDelay && nowMs - before <= 3_000);
             lastDelay = nowMs - before;
         }
         assertEquals(3_000, lastDelay);
-        assertEquals(List.of(Do.SET_TIME, READY, STARTED), connect(care, nowMs));
+        assertEquals(List.of(Do.SET_TIME, READY, STARTED), connect(policies, nowMs));
     }
 
     @Test
     void doesNotRetryWithoutAgentSocket() {
-        AgentSupervisor care = new AgentSupervisor(false, false, true, null);
-        care.begin();
-        assertEquals(List.of(), care.absent());
-        assertTrue(care.isAbsent());
-        assertEquals(Long.MAX_VALUE, care.wakeAtMs());
+        AgentSupervisor policies = new AgentSupervisor(false, false, true, null);
+        policies.begin();
+        assertEquals(List.of(), policies.absent());
+        assertTrue(policies.isAbsent());
+        assertEquals(Long.MAX_VALUE, policies.wakeAtMs());
     }
 
     @Test
     void startsCommandOnceAndWaitsForExit() {
-        AgentSupervisor care = new AgentSupervisor(false, false, true, null);
-        care.begin();
-        assertEquals(List.of(Do.SET_TIME, READY, Do.ASK_WORKLOAD), connect(care, nowMs));
-        assertEquals(List.of(Do.START_WORKLOAD), care.workloadStatus(status(State.NONE, 0), nowMs));
-        assertEquals(List.of(Do.FOLLOW, STARTED), care.workloadRuns(nowMs));
-        assertEquals(List.of(new Exit("the command exited with code 7", 7, 0)), care.exited(new ExitStatus(7, 0)));
-        assertEquals(List.of(), care.exited(new ExitStatus(7, 0)), "told once");
+        AgentSupervisor policies = new AgentSupervisor(false, false, true, null);
+        policies.begin();
+        assertEquals(List.of(Do.SET_TIME, READY, Do.ASK_WORKLOAD), connect(policies, nowMs));
+        assertEquals(List.of(Do.START_WORKLOAD), policies.workloadStatus(status(State.NONE, 0), nowMs));
+        assertEquals(List.of(Do.FOLLOW, STARTED), policies.workloadRuns(nowMs));
+        assertEquals(List.of(new Exit("the command exited with code 7", 7, 0)), policies.exited(new ExitStatus(7, 0)));
+        assertEquals(List.of(), policies.exited(new ExitStatus(7, 0)), "told once");
     }
 
     @Test
     void reattachesToRunningCommandAfterNodeRestart() {
-        AgentSupervisor care = new AgentSupervisor(false, false, true, null);
-        care.begin();
-        connect(care, nowMs);
-        assertEquals(List.of(Do.FOLLOW, STARTED), care.workloadStatus(status(State.RUNNING, 0), nowMs));
-        assertEquals(List.of(new Report(new GuestStatus(false, "", true, ""))), care.lost(nowMs));
-        assertEquals(List.of(Do.CONNECT), sleep(care));
-        connect(care, nowMs);
+        AgentSupervisor policies = new AgentSupervisor(false, false, true, null);
+        policies.begin();
+        connect(policies, nowMs);
+        assertEquals(List.of(Do.FOLLOW, STARTED), policies.workloadStatus(status(State.RUNNING, 0), nowMs));
+        assertEquals(List.of(new Report(new GuestStatus(false, "", true, ""))), policies.lost(nowMs));
+        assertEquals(List.of(Do.CONNECT), sleep(policies));
+        connect(policies, nowMs);
         assertEquals(
                 List.of(new Exit("the command exited with code 3", 3, 0)),
-                care.workloadStatus(status(State.EXITED, 3), nowMs));
-        care.lost(nowMs);
-        sleep(care);
-        assertEquals(List.of(Do.SET_TIME, STARTED), connect(care, nowMs), "it is not started again");
+                policies.workloadStatus(status(State.EXITED, 3), nowMs));
+        policies.lost(nowMs);
+        sleep(policies);
+        assertEquals(List.of(Do.SET_TIME, STARTED), connect(policies, nowMs), "it is not started again");
     }
 
     @Test
     void attachesToCommandThatAnotherNodeStarted() {
-        AgentSupervisor care = new AgentSupervisor(false, false, true, null);
-        care.begin();
-        connect(care, nowMs);
-        care.workloadStatus(status(State.NONE, 0), nowMs);
-        assertEquals(List.of(Do.FOLLOW, STARTED), care.workloadNotStarted("busy", EBUSY, nowMs));
+        AgentSupervisor policies = new AgentSupervisor(false, false, true, null);
+        policies.begin();
+        connect(policies, nowMs);
+        policies.workloadStatus(status(State.NONE, 0), nowMs);
+        assertEquals(List.of(Do.FOLLOW, STARTED), policies.workloadNotStarted("busy", EBUSY, nowMs));
     }
 
     @Test
     void mapsStartFailuresToShellExitCodes() {
         for (int[] pair : new int[][] {{2, 127}, {13, 126}, {0, 125}, {5, 125}}) {
-            AgentSupervisor care = new AgentSupervisor(false, false, true, null);
-            care.begin();
-            connect(care, nowMs);
-            care.workloadStatus(status(State.NONE, 0), nowMs);
+            AgentSupervisor policies = new AgentSupervisor(false, false, true, null);
+            policies.begin();
+            connect(policies, nowMs);
+            policies.workloadStatus(status(State.NONE, 0), nowMs);
             assertEquals(
                     List.of(new Exit(pair[1] == 125 ? "cannot start the command: why" : "why", pair[1], pair[0])),
-                    care.workloadNotStarted("why", pair[0], nowMs));
+                    policies.workloadNotStarted("why", pair[0], nowMs));
         }
     }
 
     @Test
     void reconnectsToUnresponsiveAgent() {
-        AgentSupervisor care = new AgentSupervisor(false, false, false, null);
-        care.begin();
-        connect(care, nowMs);
-        assertEquals(List.of(Do.PING), sleep(care));
-        assertEquals(List.of(), care.pong(nowMs));
-        assertEquals(List.of(Do.PING), sleep(care));
-        assertEquals(List.of(Do.CLOSE), sleep(care));
-        assertEquals(List.of(new Report(new GuestStatus(false, "", true, ""))), care.lost(nowMs));
-        assertEquals(List.of(Do.CONNECT), sleep(care));
+        AgentSupervisor policies = new AgentSupervisor(false, false, false, null);
+        policies.begin();
+        connect(policies, nowMs);
+        assertEquals(List.of(Do.PING), sleep(policies));
+        assertEquals(List.of(), policies.pong(nowMs));
+        assertEquals(List.of(Do.PING), sleep(policies));
+        assertEquals(List.of(Do.CLOSE), sleep(policies));
+        assertEquals(List.of(new Report(new GuestStatus(false, "", true, ""))), policies.lost(nowMs));
+        assertEquals(List.of(Do.CONNECT), sleep(policies));
     }
 
     private static Step healthIs(String health) {
@@ -178,43 +181,44 @@ class AgentSupervisorTest {
     }
 
     /** Answers pings until the next health check is due. */
-    private List<Step> nextCheck(AgentSupervisor care) {
-        List<Step> steps = sleep(care);
+    private List<Step> nextCheck(AgentSupervisor policies) {
+        List<Step> steps = sleep(policies);
         while (steps.equals(List.of(Do.PING))) {
-            care.pong(nowMs);
-            steps = sleep(care);
+            policies.pong(nowMs);
+            steps = sleep(policies);
         }
         if (steps.remove(Do.PING)) {
-            care.pong(nowMs);
+            policies.pong(nowMs);
         }
         return steps;
     }
 
     @Test
     void becomesUnhealthyOnlyAfterRepeatedFailures() {
-        AgentSupervisor care = new AgentSupervisor(false, false, true, new HealthCheck(List.of("ok"), 10, 5, 3));
-        care.begin();
-        connect(care, nowMs);
-        assertEquals(List.of(Do.FOLLOW, healthIs("starting")), care.workloadStatus(status(State.RUNNING, 0), nowMs));
+        AgentSupervisor policies = new AgentSupervisor(false, false, true, new HealthCheck(List.of("ok"), 10, 5, 3));
+        policies.begin();
+        connect(policies, nowMs);
+        assertEquals(
+                List.of(Do.FOLLOW, healthIs("starting")), policies.workloadStatus(status(State.RUNNING, 0), nowMs));
         long began = nowMs;
-        assertEquals(List.of(Do.CHECK_HEALTH), nextCheck(care));
+        assertEquals(List.of(Do.CHECK_HEALTH), nextCheck(policies));
         assertEquals(500, nowMs - began);
-        assertEquals(List.of(healthIs("healthy")), care.checked(null, nowMs));
+        assertEquals(List.of(healthIs("healthy")), policies.checked(null, nowMs));
         for (int i = 0; i < 2; i++) {
-            assertEquals(List.of(Do.CHECK_HEALTH), nextCheck(care));
-            assertEquals(List.of(), care.checked("exit code 1", nowMs));
+            assertEquals(List.of(Do.CHECK_HEALTH), nextCheck(policies));
+            assertEquals(List.of(), policies.checked("exit code 1", nowMs));
         }
-        assertEquals(List.of(Do.CHECK_HEALTH), nextCheck(care));
+        assertEquals(List.of(Do.CHECK_HEALTH), nextCheck(policies));
         began = nowMs;
-        assertEquals(List.of(Do.STOP_CHECK, healthIs("unhealthy")), nextCheck(care), "it takes too long");
+        assertEquals(List.of(Do.STOP_CHECK, healthIs("unhealthy")), nextCheck(policies), "it takes too long");
         assertEquals(5_000, nowMs - began);
-        assertEquals(List.of(), care.checked(null, nowMs), "too late");
-        assertEquals(List.of(Do.CHECK_HEALTH), nextCheck(care));
-        assertEquals(List.of(healthIs("healthy")), care.checked(null, nowMs));
-        care.exited(new ExitStatus(0, 0));
-        care.pong(nowMs);
-        care.pong(nowMs);
-        assertEquals(List.of(Do.PING), sleep(care), "what ended is not checked");
+        assertEquals(List.of(), policies.checked(null, nowMs), "too late");
+        assertEquals(List.of(Do.CHECK_HEALTH), nextCheck(policies));
+        assertEquals(List.of(healthIs("healthy")), policies.checked(null, nowMs));
+        policies.exited(new ExitStatus(0, 0));
+        policies.pong(nowMs);
+        policies.pong(nowMs);
+        assertEquals(List.of(Do.PING), sleep(policies), "what ended is not checked");
     }
 
     @Test
@@ -241,35 +245,35 @@ class AgentSupervisorTest {
         Random random = new Random(seed);
         for (int run = 0; run < 2_000; run++) {
             String what = "seed " + seed + " run " + run;
-            AgentSupervisor care = new AgentSupervisor(
+            AgentSupervisor policies = new AgentSupervisor(
                     false, false, true, random.nextBoolean() ? new HealthCheck(List.of("x"), 3, 2, 2) : null);
             long ms = random.nextInt(1_000);
-            List<Step> all = new ArrayList<>(care.begin());
+            List<Step> all = new ArrayList<>(policies.begin());
             boolean up = false;
             boolean connecting = true;
             for (int i = 0; i < 60; i++) {
                 ms += random.nextInt(20_000);
                 List<Step> steps =
                         switch (random.nextInt(up ? 8 : 2)) {
-                            case 0 -> care.wake(ms);
-                            case 1 -> up ? care.lost(ms) : connect(care, ms);
+                            case 0 -> policies.wake(ms);
+                            case 1 -> up ? policies.lost(ms) : connect(policies, ms);
                             case 2 ->
-                                care.workloadStatus(
+                                policies.workloadStatus(
                                         status(List.of(State.values()).get(random.nextInt(3)), 1), ms);
-                            case 3 -> care.workloadRuns(ms);
-                            case 4 -> care.workloadNotStarted("no", random.nextInt(20), ms);
-                            case 5 -> care.exited(new ExitStatus(random.nextInt(256), 0));
-                            case 6 -> care.pong(ms);
-                            default -> care.checked(random.nextBoolean() ? null : "failed", ms);
+                            case 3 -> policies.workloadRuns(ms);
+                            case 4 -> policies.workloadNotStarted("no", random.nextInt(20), ms);
+                            case 5 -> policies.exited(new ExitStatus(random.nextInt(256), 0));
+                            case 6 -> policies.pong(ms);
+                            default -> policies.checked(random.nextBoolean() ? null : "failed", ms);
                         };
-                connecting = !up && !care.isUp() && (connecting || steps.contains(Do.CONNECT));
-                up = care.isUp();
+                connecting = !up && !policies.isUp() && (connecting || steps.contains(Do.CONNECT));
+                up = policies.isUp();
                 all.addAll(steps);
                 for (Step step : steps) {
                     boolean needsAgent = step instanceof Do d && d != Do.CONNECT;
                     assertFalse(needsAgent && !up, what + ": " + step + " without a connection");
                 }
-                assertTrue(up || connecting || care.wakeAtMs() < Long.MAX_VALUE, what + ": it is given up");
+                assertTrue(up || connecting || policies.wakeAtMs() < Long.MAX_VALUE, what + ": it is given up");
             }
             assertTrue(all.stream().filter(Exit.class::isInstance).count() <= 1, what);
         }

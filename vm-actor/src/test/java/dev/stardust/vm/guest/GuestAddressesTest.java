@@ -4,12 +4,12 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertNull;
 
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.ResolvedSpec.Nic;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
-import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.spec.MachineOptions;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.ResolvedSpec.Nic;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -26,7 +26,7 @@ final class GuestAddressesTest {
                 .boot(Boot.TEST_GUEST)
                 .disks(List.of())
                 .networks(List.of(nics))
-                .extras(Extras.NONE)
+                .extras(MachineOptions.NONE)
                 .spread("")
                 .hypervisor(Hypervisor.AUTO)
                 .build()

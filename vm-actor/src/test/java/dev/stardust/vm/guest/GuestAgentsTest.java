@@ -5,18 +5,18 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.vm.actor.GuestView;
-import dev.stardust.vm.agent.FakeAgent;
-import dev.stardust.vm.agent.GuestCommand;
-import dev.stardust.vm.catalog.ImageBoot;
-import dev.stardust.vm.catalog.ImageLinux;
-import dev.stardust.vm.catalog.ResolvedSpec;
+import dev.stardust.vm.guest.agent.FakeAgent;
+import dev.stardust.vm.guest.agent.GuestCommand;
+import dev.stardust.vm.host.GuestView;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
-import dev.stardust.vm.spec.Extras;
 import dev.stardust.vm.spec.HealthCheck;
 import dev.stardust.vm.spec.Hypervisor;
+import dev.stardust.vm.spec.MachineOptions;
 import dev.stardust.vm.spec.Workload;
+import dev.stardust.vm.state.ImageBoot;
+import dev.stardust.vm.state.ImageLinux;
+import dev.stardust.vm.state.ResolvedSpec;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
 import java.nio.ByteBuffer;
@@ -52,11 +52,11 @@ public class GuestAgentsTest {
     private final BlockingQueue<GuestView> views = new LinkedBlockingQueue<>();
     private final BlockingQueue<String> ends = new LinkedBlockingQueue<>();
     private GuestServices guests;
-    private Path folder;
+    private Path directory;
 
     @BeforeEach
     void open() throws Exception {
-        folder = Files.createDirectories(data.resolve("vms").resolve("web"));
+        directory = Files.createDirectories(data.resolve("vms").resolve("web"));
         guests = new GuestServices(
                 data,
                 vm -> CompletableFuture.completedStage(null),
@@ -92,7 +92,7 @@ public class GuestAgentsTest {
                 .boot(Boot.TEST_GUEST)
                 .disks(List.of())
                 .networks(List.of())
-                .extras(Extras.NONE)
+                .extras(MachineOptions.NONE)
                 .hypervisor(Hypervisor.AUTO)
                 .linux(linux)
                 .workload(workload)
@@ -118,7 +118,7 @@ public class GuestAgentsTest {
         Path secret = Files.writeString(data.resolve("key"), "hidden");
         guests.agents().vmRunning("web", spec(workload(Map.of("key", secret.toString()), null)), GuestAddresses.NONE);
         Thread.sleep(300); // The guest boots.
-        try (FakeAgent agent = new FakeAgent(folder.resolve(AgentConnector.PORT))) {
+        try (FakeAgent agent = new FakeAgent(directory.resolve(AgentConnector.PORT))) {
             assertEquals(new GuestView(true, ""), next(views));
             eventually("it is followed", () -> agent.asked().contains("attach"));
             assertEquals(List.of("set time", "status", "start serve", "attach"), agent.asked());
@@ -133,7 +133,7 @@ public class GuestAgentsTest {
 
     @Test
     void reconnectsWithoutStartingCommandTwice() throws Exception {
-        try (FakeAgent agent = new FakeAgent(folder.resolve(AgentConnector.PORT))) {
+        try (FakeAgent agent = new FakeAgent(directory.resolve(AgentConnector.PORT))) {
             guests.agents().vmRunning("web", spec(workload(Map.of(), null)), GuestAddresses.NONE);
             assertEquals(new GuestView(true, ""), next(views));
             eventually("it is followed", () -> agent.asked().contains("attach"));
@@ -164,7 +164,7 @@ public class GuestAgentsTest {
 
         guests.agents().vmRunning("web", spec, GuestAddresses.NONE);
         Future<Void> asked = guests.agents().shutDown("web", null).toCompletableFuture();
-        try (FakeAgent agent = new FakeAgent(folder.resolve(AgentConnector.PORT))) {
+        try (FakeAgent agent = new FakeAgent(directory.resolve(AgentConnector.PORT))) {
             asked.get(LIMIT_S, TimeUnit.SECONDS);
             assertTrue(agent.asked().contains("shut down"));
         }
@@ -172,7 +172,7 @@ public class GuestAgentsTest {
 
     @Test
     void missingCommandExitsWith127() throws Exception {
-        try (FakeAgent agent = new FakeAgent(folder.resolve(AgentConnector.PORT))) {
+        try (FakeAgent agent = new FakeAgent(directory.resolve(AgentConnector.PORT))) {
             agent.refuse(2);
             var waiting = guests.agents().agent("web", true, 20_000).toCompletableFuture();
             guests.agents().vmRunning("web", spec(workload(Map.of(), null)), GuestAddresses.NONE);
@@ -185,7 +185,7 @@ public class GuestAgentsTest {
 
     @Test
     void missingSecretStopsVm() throws Exception {
-        try (FakeAgent agent = new FakeAgent(folder.resolve(AgentConnector.PORT))) {
+        try (FakeAgent agent = new FakeAgent(directory.resolve(AgentConnector.PORT))) {
             guests.agents().vmRunning("web", spec(workload(Map.of("key", "/no/such/file"), null)), GuestAddresses.NONE);
             String end = next(ends);
             assertTrue(end.startsWith("125 cannot start the command: cannot read secret key (/no/such/file)"), end);
@@ -195,7 +195,7 @@ public class GuestAgentsTest {
 
     @Test
     void runsHealthCheckAndReportsResult() throws Exception {
-        try (FakeAgent agent = new FakeAgent(folder.resolve(AgentConnector.PORT))) {
+        try (FakeAgent agent = new FakeAgent(directory.resolve(AgentConnector.PORT))) {
             guests.agents()
                     .vmRunning(
                             "web",
@@ -227,7 +227,7 @@ public class GuestAgentsTest {
     @Test
     void connectsToAgentOverVsock() throws Exception {
         Path agentSide = data.resolve("agent");
-        Path socket = folder.resolve(AgentConnector.VSOCK);
+        Path socket = directory.resolve(AgentConnector.VSOCK);
         try (FakeAgent agent = new FakeAgent(agentSide);
                 ServerSocketChannel vsock = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
             vsock.bind(UnixDomainSocketAddress.of(socket));

@@ -6,7 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.hypervisor.libc.ListeningSockets;
-import dev.stardust.vm.agent.TestAgent;
+import dev.stardust.vm.guest.agent.TestAgent;
 import dev.stardust.vm.spec.Workload;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -6,7 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.cluster.security.KeyWrapper;
-import dev.stardust.vm.catalog.SecretVersion;
+import dev.stardust.vm.state.SecretVersion;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Path;

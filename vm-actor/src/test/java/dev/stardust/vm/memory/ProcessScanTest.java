@@ -5,7 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import dev.stardust.hypervisor.libc.Libc;
 import dev.stardust.hypervisor.memory.GuestMemory;
 import dev.stardust.hypervisor.memory.MemoryLayout;
-import dev.stardust.vm.worker.MemoryLocation;
+import dev.stardust.vm.worker.protocol.MemoryLocation;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -5,8 +5,8 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.hypervisor.libc.ListeningSockets;
-import dev.stardust.vm.agent.GuestAgent;
-import dev.stardust.vm.agent.TestAgent;
+import dev.stardust.vm.guest.agent.GuestAgent;
+import dev.stardust.vm.guest.agent.TestAgent;
 import java.net.UnixDomainSocketAddress;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Path;
@@ -22,12 +22,12 @@ class CloneNetworkTest {
     private static final String SECOND = "02:00:00:00:00:0b";
 
     @TempDir
-    Path folder;
+    Path directory;
 
     @Test
     void cloneGetsItsOwnAddressesOnce() throws Exception {
-        Path program = TestAgent.copy(folder);
-        Path socket = folder.resolve("socket");
+        Path program = TestAgent.copy(directory);
+        Path socket = directory.resolve("socket");
         try (Netns guest = new Netns("clone");
                 Netns outside = new Netns("outside")) {
             for (String card : List.of("eth0", "eth1")) {

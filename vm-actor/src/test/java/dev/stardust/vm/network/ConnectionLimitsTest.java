@@ -4,6 +4,11 @@ import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.vm.spec.network.GuestNic;
+import dev.stardust.vm.spec.network.LinkLocal;
+import dev.stardust.vm.spec.network.NetworkException;
+import dev.stardust.vm.spec.network.NicSpec;
+import dev.stardust.vm.spec.network.Subnet;
 import java.net.DatagramPacket;
 import java.net.DatagramSocket;
 import java.net.InetAddress;
@@ -22,7 +27,7 @@ class ConnectionLimitsTest {
     private static final int FLOWS = 300;
 
     @TempDir
-    Path folder;
+    Path directory;
 
     private final Netns host = new Netns("limits");
     private final Netns busy = new Netns("busy");
@@ -47,8 +52,8 @@ class ConnectionLimitsTest {
         return new HostNetwork(
                 new NetworkSettings(
                         "a",
-                        folder.resolve("network.json"),
-                        folder.resolve("run"),
+                        directory.resolve("network.json"),
+                        directory.resolve("run"),
                         null,
                         "sdbr0",
                         Subnet.parse("10.213.0.0/24"),

@@ -6,6 +6,11 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.vm.spec.network.GuestNic;
+import dev.stardust.vm.spec.network.LinkLocal;
+import dev.stardust.vm.spec.network.NetworkException;
+import dev.stardust.vm.spec.network.NicSpec;
+import dev.stardust.vm.spec.network.PortForward;
 import java.io.IOException;
 import java.net.BindException;
 import java.net.DatagramPacket;
@@ -39,9 +44,9 @@ class HostNetworkTest {
     private static final int REFUSED_MS = 500;
 
     @TempDir
-    Path folder;
+    Path directory;
 
-    private Path runFolder;
+    private Path runDirectory;
     private final Netns host = new Netns("host");
     private final Netns outside = new Netns("outside");
     private final Netns guest = new Netns("guest");
@@ -49,7 +54,7 @@ class HostNetworkTest {
     @BeforeEach
     void connectHostAndOutside() throws IOException {
         // dnsmasq does not run as root and must be able to reach its directory.
-        runFolder = Path.of("/run", "sdtest-" + ProcessHandle.current().pid());
+        runDirectory = Path.of("/run", "sdtest-" + ProcessHandle.current().pid());
         host.run("ip link add name uplink type veth peer name cable");
         host.run("ip link set cable netns " + outside.name());
         host.run("ip address add " + HOST_OUTSIDE + "/24 dev uplink");
@@ -67,15 +72,15 @@ class HostNetworkTest {
                 outside;
                 guest) {
             network().recover(Set.of());
-            assertFalse(Files.exists(runFolder));
+            assertFalse(Files.exists(runDirectory));
         }
     }
 
     private NetworkSettings settings(String nodeId, boolean dhcp) {
         return new NetworkSettings(
                 nodeId,
-                folder.resolve("network.json"),
-                runFolder,
+                directory.resolve("network.json"),
+                runDirectory,
                 null,
                 NetworkSettings.DEFAULT_BRIDGE,
                 null,
@@ -90,12 +95,19 @@ class HostNetworkTest {
     /** It reads the kernel's rules, and sends nothing. */
     @Test
     void bridgeRejectsLinkLocalAddressesAndHasNoIpv6() throws IOException {
-        Path resolvConf = folder.resolve("resolv.conf");
+        Path resolvConf = directory.resolve("resolv.conf");
         Files.writeString(resolvConf, "nameserver 169.254.0.2");
         LinkLocal allowed = LinkLocal.parse("169.254.7.0/24").withNameServers(resolvConf);
         new HostNetwork(
                         new NetworkSettings(
-                                "a", folder.resolve("network.json"), runFolder, null, "sdbr0", null, false, allowed),
+                                "a",
+                                directory.resolve("network.json"),
+                                runDirectory,
+                                null,
+                                "sdbr0",
+                                null,
+                                false,
+                                allowed),
                         host.runner())
                 .attach("web", 0, NicSpec.nat(), null);
         String chain = host.run("nft list chain ip stardust_sdbr0 link_local");
@@ -375,7 +387,7 @@ class HostNetworkTest {
         HostNetwork network = network();
         GuestNic nic = network.attach("web", 0, NicSpec.nat(), null);
         plugIn(nic);
-        Path script = folder.resolve("script");
+        Path script = directory.resolve("script");
         String told = dhcp(script);
         assertTrue(told.contains("ip=" + ip(nic) + "\n"), told);
         assertTrue(told.contains("router=" + nic.gateway() + "\n"), told);
@@ -546,7 +558,7 @@ class HostNetworkTest {
     void doesNotTakeOverAnotherNodesBridge() throws Exception {
         HostNetwork other = new HostNetwork(
                 new NetworkSettings(
-                        "b", folder.resolve("b.json"), runFolder, null, "sdbr0", null, false, LinkLocal.BLOCKED),
+                        "b", directory.resolve("b.json"), runDirectory, null, "sdbr0", null, false, LinkLocal.BLOCKED),
                 host.runner());
         other.attach("web", 0, NicSpec.nat(), null);
         String before = host.everything();
@@ -565,7 +577,7 @@ class HostNetworkTest {
         GuestNic one = first.attach("web", 0, NicSpec.nat(), null);
         HostNetwork second = new HostNetwork(
                 new NetworkSettings(
-                        "b", folder.resolve("b.json"), runFolder, null, "sdbr1", null, false, LinkLocal.BLOCKED),
+                        "b", directory.resolve("b.json"), runDirectory, null, "sdbr1", null, false, LinkLocal.BLOCKED),
                 host.runner());
         GuestNic two = second.attach("web", 0, NicSpec.nat(), null);
         assertEquals("10.213.0.2/20", one.address());

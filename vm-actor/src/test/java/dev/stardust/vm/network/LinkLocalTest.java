@@ -4,7 +4,11 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.vm.device.Nic;
+import dev.stardust.vm.spec.device.Nic;
+import dev.stardust.vm.spec.network.GuestNic;
+import dev.stardust.vm.spec.network.LinkLocal;
+import dev.stardust.vm.spec.network.NicSpec;
+import dev.stardust.vm.spec.network.Subnet;
 import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -43,7 +47,7 @@ class LinkLocalTest {
                 """);
         policy = LinkLocal.parse("169.254.7.0/24, 169.254.9.9")
                 .withNameServers(resolvConf, resolvConf, directory.resolve("missing"));
-        try (InputStream in = LinkLocalTest.class.getResourceAsStream("/dev/stardust/vm/qemu/preload.so")) {
+        try (InputStream in = LinkLocalTest.class.getResourceAsStream("/dev/stardust/vm/worker/qemu/preload/so")) {
             Files.copy(in, directory.resolve("preload.so"));
         }
         Path source =

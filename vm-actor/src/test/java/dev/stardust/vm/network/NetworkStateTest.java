@@ -4,6 +4,9 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.vm.spec.network.GuestNic;
+import dev.stardust.vm.spec.network.PortForward;
+import dev.stardust.vm.spec.network.Subnet;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,7 +24,7 @@ class NetworkStateTest {
             "address":null,"gateway":null,"ports":[]}]}""";
 
     @TempDir
-    Path folder;
+    Path directory;
 
     private static NetworkState example() {
         return new NetworkState(null, null, 0, List.of())
@@ -43,7 +46,7 @@ class NetworkStateTest {
 
     @Test
     void fileMatchesDocumentedFormatAndRoundTrips() throws Exception {
-        Path file = folder.resolve("network.json");
+        Path file = directory.resolve("network.json");
         assertEquals(List.of(), NetworkState.read(file).nics(), "no file is no networks");
         example().write(file);
         List<String> lines = Files.readAllLines(file);
@@ -55,7 +58,7 @@ class NetworkStateTest {
 
     @Test
     void damagedFileIsRefused() throws Exception {
-        Path file = folder.resolve("network.json");
+        Path file = directory.resolve("network.json");
         example().write(file);
         Files.writeString(file, Files.readString(file).replace("sdbr0", "sdbr1"));
         Exception e = assertThrows(UncheckedIOException.class, () -> NetworkState.read(file));

@@ -6,6 +6,11 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.vm.spec.network.GuestNic;
+import dev.stardust.vm.spec.network.LinkLocal;
+import dev.stardust.vm.spec.network.NetworkException;
+import dev.stardust.vm.spec.network.NicSpec;
+import dev.stardust.vm.spec.network.PortForward;
 import java.io.IOException;
 import java.net.DatagramPacket;
 import java.net.DatagramSocket;
@@ -45,7 +50,7 @@ class PasstNetworkTest {
     private static final int TCP = 6;
 
     @TempDir
-    Path folder;
+    Path directory;
 
     private final Netns host = new Netns("passt-host");
     private final Netns outside = new Netns("passt-out");
@@ -75,9 +80,9 @@ class PasstNetworkTest {
         return new HostNetwork(
                 new NetworkSettings(
                         "a",
-                        folder.resolve("network.json"),
-                        folder,
-                        folder.resolve("passt"),
+                        directory.resolve("network.json"),
+                        directory,
+                        directory.resolve("passt"),
                         "sdbr0",
                         null,
                         true,
@@ -138,7 +143,7 @@ class PasstNetworkTest {
         GuestNic nic = attach();
         assertFalse(Files.exists(Path.of(nic.socket()).resolveSibling(FlowLimit.LIBRARY)), "workers can write there");
         String size = FlowLimit.TABLE_SIZE + "=";
-        PasstNetwork.start(nic, folder.resolve("library"), (command, input) -> {
+        PasstNetwork.start(nic, directory.resolve("library"), (command, input) -> {
             String output = host.runner()
                     .run(
                             command.stream()
@@ -164,8 +169,8 @@ class PasstNetworkTest {
 
     @Test
     void missingProgramBehindEnvIsNamed() {
-        Exception e =
-                assertThrows(NetworkException.class, () -> new ProcessRunner().run("env", "PATH=" + folder, "passt"));
+        Exception e = assertThrows(
+                NetworkException.class, () -> new ProcessRunner().run("env", "PATH=" + directory, "passt"));
         assertTrue(e.getMessage().startsWith("cannot run passt: install the package passt"), e.getMessage());
     }
 

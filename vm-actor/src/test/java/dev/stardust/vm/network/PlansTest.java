@@ -5,6 +5,13 @@ import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.vm.spec.network.GuestNic;
+import dev.stardust.vm.spec.network.InterfaceNames;
+import dev.stardust.vm.spec.network.LinkLocal;
+import dev.stardust.vm.spec.network.NetworkException;
+import dev.stardust.vm.spec.network.NicSpec;
+import dev.stardust.vm.spec.network.PortForward;
+import dev.stardust.vm.spec.network.Subnet;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Set;

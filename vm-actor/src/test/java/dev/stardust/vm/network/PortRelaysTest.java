@@ -2,6 +2,7 @@ package dev.stardust.vm.network;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
+import dev.stardust.vm.spec.network.PortForward;
 import java.net.DatagramPacket;
 import java.net.DatagramSocket;
 import java.net.InetAddress;

@@ -5,6 +5,8 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.vm.spec.network.NetworkException;
+import dev.stardust.vm.spec.network.Subnet;
 import java.util.HashSet;
 import java.util.Set;
 import net.jqwik.api.ForAll;

@@ -5,14 +5,14 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.chunk.arrival.ArrivingFile;
-import dev.stardust.chunk.arrival.MemoryArrival;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.ManifestFiles;
 import dev.stardust.chunk.manifest.PageRuns;
 import dev.stardust.chunk.manifest.PatchedManifest;
 import dev.stardust.chunk.store.ChunkStore;
-import dev.stardust.vm.disk.BaseExport;
+import dev.stardust.chunk.volume.lazy.LazyFile;
+import dev.stardust.chunk.volume.lazy.MemoryFetcher;
+import dev.stardust.vm.worker.protocol.BaseExport;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -101,8 +101,8 @@ class ExportedMemoryTest {
         Path file = directory.resolve("lazy.arriving");
         Path whole = directory.resolve("lazy");
         Files.deleteIfExists(whole);
-        ArrivingFile.create(file, memory, store);
-        try (MemoryArrival arrival = new MemoryArrival(file, whole, memory, store, new MemoryArrival.Listener() {
+        LazyFile.create(file, memory, store);
+        try (MemoryFetcher arrival = new MemoryFetcher(file, whole, memory, store, new MemoryFetcher.Listener() {
             @Override
             public void touched(int[] pieces) {}
 

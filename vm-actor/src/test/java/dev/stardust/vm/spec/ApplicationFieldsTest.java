@@ -6,7 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.ObjectMapper;
-import dev.stardust.vm.catalog.Json;
+import dev.stardust.vm.state.Json;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
@@ -116,7 +116,8 @@ final class ApplicationFieldsTest {
     @Test
     void aFileWithoutTheseFieldsHasNoRulesThatOlderNodesLack() {
         assertEquals(
-                Rules.NONE, vms("update: {}\nvms: [{name: a, count: 1}]").get(0).rules());
+                RunPolicy.NONE,
+                vms("update: {}\nvms: [{name: a, count: 1}]").get(0).rules());
     }
 
     @Test

@@ -8,8 +8,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.fasterxml.jackson.databind.node.BooleanNode;
 import com.fasterxml.jackson.databind.node.TextNode;
 import dev.stardust.hypervisor.kvm.CpuTemplate;
-import dev.stardust.vm.catalog.Json;
-import dev.stardust.vm.network.PortForward;
+import dev.stardust.vm.spec.network.PortForward;
+import dev.stardust.vm.state.Json;
 import dev.stardust.vm.upgrade.OldValues;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -106,7 +106,7 @@ class DeploymentSpecTest {
                                         100,
                                         List.of(new PortForward(8080, 80), new PortForward(22022, 22))),
                                 new VmSpec.Network("br0", null, 9000, 0, List.of())))
-                        .extras(Extras.builder()
+                        .extras(MachineOptions.builder()
                                 .devices(Map.of(
                                         "rng", BooleanNode.TRUE,
                                         "vsock", BooleanNode.TRUE,
@@ -150,12 +150,11 @@ class DeploymentSpecTest {
     void hostDirectoriesAndVolumesCanBeMixed() {
         String text = "name: d\nvms:\n- {name: a, count: 2, memory: 8MiB, volumes: [{folder: /srv/a b, path: /b},"
                 + " {name: v, path: /v, readOnly: true}, {folder: /, path: /host, readOnly: true}]}";
-        Extras extras = DeploymentSpec.parse("f", text).vms().get(1).extras();
+        MachineOptions extras = DeploymentSpec.parse("f", text).vms().get(1).extras();
         assertEquals(
-                List.of(new FolderMount("/srv/a b", "/b", false), new FolderMount("/", "/host", true)),
-                extras.folders());
+                List.of(new BindMount("/srv/a b", "/b", false), new BindMount("/", "/host", true)), extras.folders());
         assertEquals(List.of(new VolumeMount("v", "/v", true, 0)), extras.volumes());
-        assertEquals(extras, Json.read(Json.write(extras), Extras.class));
+        assertEquals(extras, Json.read(Json.write(extras), MachineOptions.class));
     }
 
     @ParameterizedTest
@@ -342,7 +341,7 @@ class DeploymentSpecTest {
         assertTrue(errors("f.json", "{\"name\": }").get(0).startsWith("f.json:1:10: "));
         assertTrue(errors("f.yaml", "- a\n").get(0).contains("expected a map of fields"));
         assertTrue(errors("f.yaml", "[".repeat(1000)).get(0).contains("depth"));
-        assertTrue(errors("f.yaml", "x".repeat(NodeParser.MAX_CHARACTERS + 1))
+        assertTrue(errors("f.yaml", "x".repeat(DocumentParser.MAX_CHARACTERS + 1))
                 .get(0)
                 .contains("too long"));
     }

@@ -10,7 +10,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 class DurabilityFieldTest {
-    private static Extras parse(String fields) {
+    private static MachineOptions parse(String fields) {
         return DeploymentSpec.parse("d.yaml", "{name: d, vms: [{name: x, " + fields + "}]}")
                 .vms()
                 .get(0)

@@ -7,8 +7,8 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.vm.network.ClusterInterface;
-import dev.stardust.vm.network.PublishedPort;
+import dev.stardust.vm.spec.network.ClusterInterface;
+import dev.stardust.vm.spec.network.PublishedPort;
 import java.util.List;
 import java.util.Map;
 import net.jqwik.api.Arbitraries;

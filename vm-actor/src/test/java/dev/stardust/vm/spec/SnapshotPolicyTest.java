@@ -4,7 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.vm.catalog.Json;
+import dev.stardust.vm.state.Json;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
@@ -32,7 +32,7 @@ class SnapshotPolicyTest {
     @ParameterizedTest
     @CsvSource({"30s, 30", "15 m, 900", "6h, 21600", "9999d, 863913600", "hourly, 3600", "daily, 86400"})
     void parsesIntervals(String every, long seconds) {
-        assertEquals(new SnapshotPolicy(seconds, 3, 0, 0, Keeping.WHOLE), policy("every: " + every));
+        assertEquals(new SnapshotPolicy(seconds, 3, 0, 0, SnapshotOptions.WHOLE), policy("every: " + every));
     }
 
     @ParameterizedTest
@@ -90,7 +90,7 @@ class SnapshotPolicyTest {
             })
     void memoryNeedsBothDevicesAndCpuState(String fields, boolean memory, Boolean reports) {
         assertEquals(
-                new Keeping(false, !memory, 0, null, reports, null, null, null),
+                new SnapshotOptions(false, !memory, 0, null, reports, null, null, null),
                 policy("every: 1h, " + fields).how());
     }
 }

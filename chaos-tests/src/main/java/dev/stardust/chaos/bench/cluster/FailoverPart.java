@@ -6,10 +6,10 @@ import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.chaos.report.Summary;
 import dev.stardust.ops.apiclient.ApiClient;
-import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.context.Jobs;
+import dev.stardust.ops.cli.demo.GuestLog;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.ArrayList;
@@ -63,7 +63,7 @@ public final class FailoverPart {
             LocalCluster.await(
                     victim.name() + " has removed its copy of the guest",
                     ThreeNodes.TIMEOUT_MS,
-                    () -> !Files.exists(victim.vmFolder(VM)));
+                    () -> !Files.exists(victim.vmDirectory(VM)));
         }
         Summary summary = Summary.of(tookS);
         report.add(table)

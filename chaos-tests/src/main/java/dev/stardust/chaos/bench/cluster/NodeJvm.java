@@ -1,7 +1,7 @@
 package dev.stardust.chaos.bench.cluster;
 
-import dev.stardust.ops.launch.NodeProcess;
 import dev.stardust.ops.node.NodeMain;
+import dev.stardust.ops.setup.launch.NodeProcess;
 import java.io.File;
 import java.util.ArrayList;
 import java.util.List;

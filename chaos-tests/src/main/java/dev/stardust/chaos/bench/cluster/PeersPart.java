@@ -9,12 +9,12 @@ import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.bench.Timings;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
-import dev.stardust.cluster.registry.RaftRegistry;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.cluster.registry.WatchEvent;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.ProcessTable;
-import dev.stardust.ops.local.FreePorts;
+import dev.stardust.cluster.kv.KvState;
+import dev.stardust.cluster.kv.RaftKvStore;
+import dev.stardust.cluster.kv.WatchEvent;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.ProcessTable;
+import dev.stardust.ops.setup.local.FreePorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -83,7 +83,7 @@ public final class PeersPart {
             ProcessBuilder others = peers.process(OBSERVER + 1, count);
             others.command().addAll(others.command().lastIndexOf("-cp"), OTHER_PEERS_OPTIONS);
             launch(others, peers.startedMark(count - 1), teardown);
-            RaftRegistry observer = teardown.add(peers.start(OBSERVER));
+            RaftKvStore observer = teardown.add(peers.start(OBSERVER));
             Files.createFile(peers.startedMark(OBSERVER));
             observer.awaitAdded(START_TIMEOUT_MS);
             AtomicInteger expired = new AtomicInteger();
@@ -102,13 +102,13 @@ public final class PeersPart {
                     () -> observer.now().leaseViews().size() == count);
             TimeUnit.SECONDS.sleep(seconds);
 
-            RegistryState before = observer.now();
+            KvState before = observer.now();
             long cpuMs = ProcessTable.cpuMs((int) leader.pid());
             long beganNs = System.nanoTime();
             TimeUnit.SECONDS.sleep(seconds);
             double elapsedS = (System.nanoTime() - beganNs) / 1e9;
             cpuMs = ProcessTable.cpuMs((int) leader.pid()) - cpuMs;
-            RegistryState after = observer.now();
+            KvState after = observer.now();
             require(
                     after.term() == before.term() && observer.leader().equals(Optional.of(RaftPeers.id(0))),
                     "the measured peer did not stay the leader: repeat on an idle machine");
@@ -116,7 +116,7 @@ public final class PeersPart {
         }
     }
 
-    private static void add(RaftRegistry observer, RaftPeers peers, int n) {
+    private static void add(RaftKvStore observer, RaftPeers peers, int n) {
         try {
             observer.addPeer(RaftPeers.id(n), peers.address(n))
                     .toCompletableFuture()

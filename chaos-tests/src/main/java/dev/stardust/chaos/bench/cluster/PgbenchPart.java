@@ -9,7 +9,7 @@ import dev.stardust.chaos.lab.LabLinux;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.chaos.report.Summary;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -57,7 +57,7 @@ public final class PgbenchPart {
 
     private void importImage(GuestImage image) throws IOException {
         LabLinux linux = LabLinux.prepare(LabCache.ofUser());
-        String modules = linux.copyUsedModules(cluster.folder()).toString();
+        String modules = linux.copyUsedModules(cluster.directory()).toString();
         cli.run(
                 "kernel",
                 "import",

@@ -76,7 +76,7 @@ public final class PlacementPart {
     private static String[] cells(SimulatedCluster cluster, List<Long> tookNs) {
         double meanNs = tookNs.stream().mapToLong(Long::longValue).average().orElseThrow();
         return new String[] {
-            String.format(Locale.ROOT, "%,d", cluster.picture().vms().size()),
+            String.format(Locale.ROOT, "%,d", cluster.clusterState().vms().size()),
             String.format(Locale.ROOT, "%.3f", Summary.of(tookNs).median() / 1e6),
             String.format(Locale.ROOT, "%.3f", meanNs / 1e6)
         };

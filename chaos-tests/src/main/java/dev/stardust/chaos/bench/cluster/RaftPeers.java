@@ -1,15 +1,15 @@
 package dev.stardust.chaos.bench.cluster;
 
 import dev.stardust.cluster.background.Background;
-import dev.stardust.cluster.registry.LeaseExpirer;
-import dev.stardust.cluster.registry.LeaseKeeper;
-import dev.stardust.cluster.registry.LeaseListener;
-import dev.stardust.cluster.registry.RaftRegistry;
-import dev.stardust.cluster.registry.RaftSettings;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.member.Member;
-import dev.stardust.vm.catalog.ClusterSetting;
-import dev.stardust.vm.catalog.Picture;
+import dev.stardust.cluster.kv.LeaseExpirer;
+import dev.stardust.cluster.kv.LeaseKeeper;
+import dev.stardust.cluster.kv.LeaseListener;
+import dev.stardust.cluster.kv.RaftKvStore;
+import dev.stardust.cluster.kv.RaftSettings;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.node.member.NodeRuntime;
+import dev.stardust.vm.state.ClusterSetting;
+import dev.stardust.vm.state.ClusterState;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
@@ -31,16 +31,16 @@ record RaftPeers(Path directory, UUID group, int portBase) {
         RaftPeers peers = new RaftPeers(Path.of(args[0]), UUID.fromString(args[1]), Integer.parseInt(args[2]));
         int from = Integer.parseInt(args[3]);
         Background.shared().run("parent-watch", RaftPeers::exitWithParent);
-        List<RaftRegistry> started = new ArrayList<>();
+        List<RaftKvStore> started = new ArrayList<>();
         for (int n = from; n < Integer.parseInt(args[4]); n++) {
             started.add(peers.start(n));
             Files.createFile(peers.startedMark(n));
         }
-        for (RaftRegistry registry : started) {
-            registry.awaitAdded(JOIN_TIMEOUT_MS);
+        for (RaftKvStore kvStore : started) {
+            kvStore.awaitAdded(JOIN_TIMEOUT_MS);
         }
         // Real hosts do not renew in step, which would need fewer batches.
-        long renewalMs = ClusterSetting.LEASE.ms(Picture.EMPTY) / 4;
+        long renewalMs = ClusterSetting.LEASE.ms(ClusterState.EMPTY) / 4;
         for (int i = 0; i < started.size(); i++) {
             keepLease(started.get(i), from + i);
             Thread.sleep(renewalMs / started.size());
@@ -72,17 +72,17 @@ record RaftPeers(Path directory, UUID group, int portBase) {
         return NodeJvm.builder(RaftPeers.class, directory, group, portBase, from, to);
     }
 
-    RaftRegistry start(int n) throws IOException {
+    RaftKvStore start(int n) throws IOException {
         Path storage = directory.resolve(id(n));
-        return RaftRegistry.start(
+        return RaftKvStore.start(
                 n == 0
                         ? RaftSettings.first(id(n), address(n), group, storage)
                         : RaftSettings.joining(id(n), address(n), group, storage));
     }
 
     /** Renews the peer's lease and watches the others as a node does, until the result is closed. */
-    static AutoCloseable keepLease(RaftRegistry registry, int n) {
-        LeaseExpirer expirer = LeaseExpirer.start(registry, Member.LEASE_MARGIN_MS);
+    static AutoCloseable keepLease(RaftKvStore kvStore, int n) {
+        LeaseExpirer expirer = LeaseExpirer.start(kvStore, NodeRuntime.LEASE_MARGIN_MS);
         LeaseListener unheard = new LeaseListener() {
             @Override
             public void confirmedUntil(long untilNs) {}
@@ -91,7 +91,7 @@ record RaftPeers(Path directory, UUID group, int portBase) {
             public void lost() {}
         };
         LeaseKeeper keeper = LeaseKeeper.start(
-                registry, id(n), UUID.randomUUID().toString(), ClusterSetting::leaseLength, System::nanoTime, unheard);
+                kvStore, id(n), UUID.randomUUID().toString(), ClusterSetting::leaseLength, System::nanoTime, unheard);
         return () -> {
             keeper.close();
             expirer.close();

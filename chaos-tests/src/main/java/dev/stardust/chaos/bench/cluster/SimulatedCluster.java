@@ -1,22 +1,22 @@
 package dev.stardust.chaos.bench.cluster;
 
+import dev.stardust.cluster.kv.KvState;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.cluster.kv.Txn;
 import dev.stardust.cluster.membership.HostAddress;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.cluster.registry.Txn;
-import dev.stardust.scheduler.actor.DeployOptions;
-import dev.stardust.scheduler.actor.DeploymentPlan;
 import dev.stardust.scheduler.load.CpuReport;
 import dev.stardust.scheduler.placement.HostCpus;
-import dev.stardust.vm.catalog.CpuUseEntry;
-import dev.stardust.vm.catalog.HostEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.Placement;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.scheduler.request.DeployOptions;
+import dev.stardust.scheduler.rollout.DeploymentPlan;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.CpuUseEntry;
+import dev.stardust.vm.state.HostEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.Placement;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.VmEntry;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -32,8 +32,8 @@ final class SimulatedCluster {
     private static final int VM_MIB = 512;
     private static final int VMS_PER_DEPLOYMENT = 50;
 
-    private RegistryState state = RegistryState.EMPTY;
-    private Picture picture = Picture.EMPTY;
+    private KvState state = KvState.EMPTY;
+    private ClusterState clusterState = ClusterState.EMPTY;
     private int oldest;
     private int next;
 
@@ -58,12 +58,12 @@ final class SimulatedCluster {
 
     private void reportLoad(String host, SplittableRandom random) {
         Map<String, CpuUseEntry.Use> uses = new HashMap<>();
-        picture.index().vmsOn(host).forEach(vm -> uses.put(vm, new CpuUseEntry.Use(random.nextInt(400), 0)));
+        clusterState.index().vmsOn(host).forEach(vm -> uses.put(vm, new CpuUseEntry.Use(random.nextInt(400), 0)));
         int idle = HOST_CPUS * HostCpus.MILLICORES
                 - uses.values().stream().mapToInt(CpuUseEntry.Use::used).sum();
         // A report with too little load would not be stored, so the smaller cluster would have none.
         CpuUseEntry report = new CpuReport(host)
-                .add(picture, new CpuReport.Sample(TimeUnit.DAYS.toMillis(1), idle, uses))
+                .add(clusterState, new CpuReport.Sample(TimeUnit.DAYS.toMillis(1), idle, uses))
                 .orElseGet(() -> new CpuUseEntry(0, uses));
         apply(List.of(Kind.CPU_USE.put(host, report)));
     }
@@ -75,7 +75,7 @@ final class SimulatedCluster {
     long placeOne() {
         VmEntry vm = entry(next++, "");
         long beganNs = System.nanoTime();
-        DeploymentPlan plan = DeploymentPlan.of(picture, "", List.of(vm), DeployOptions.CAREFUL);
+        DeploymentPlan plan = DeploymentPlan.of(clusterState, "", List.of(vm), DeployOptions.CAREFUL);
         apply(adding(vm, plan.changes().get(0).host()));
         long tookNs = System.nanoTime() - beganNs;
         String removed = name(oldest++);
@@ -83,8 +83,8 @@ final class SimulatedCluster {
         return tookNs;
     }
 
-    Picture picture() {
-        return picture;
+    ClusterState clusterState() {
+        return clusterState;
     }
 
     private static VmEntry entry(int n, String deployment) {
@@ -114,6 +114,6 @@ final class SimulatedCluster {
     private void apply(List<Op> ops) {
         state = state.apply(1, state.index() + 1, new Txn(UUID.randomUUID().toString(), List.of(), ops))
                 .state();
-        picture = picture.with(ops);
+        clusterState = clusterState.with(ops);
     }
 }

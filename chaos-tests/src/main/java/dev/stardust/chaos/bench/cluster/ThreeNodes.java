@@ -2,7 +2,7 @@ package dev.stardust.chaos.bench.cluster;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.Teardown;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

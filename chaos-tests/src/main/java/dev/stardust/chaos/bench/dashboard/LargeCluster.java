@@ -4,26 +4,26 @@ import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
-import dev.stardust.cluster.registry.LeaseKeeper;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.RaftRegistry;
-import dev.stardust.cluster.registry.RaftSettings;
-import dev.stardust.cluster.registry.Txn;
+import dev.stardust.cluster.kv.LeaseKeeper;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.cluster.kv.RaftKvStore;
+import dev.stardust.cluster.kv.RaftSettings;
+import dev.stardust.cluster.kv.Txn;
 import dev.stardust.cluster.ring.RingMembership;
 import dev.stardust.cluster.ring.RingSnapshot;
 import dev.stardust.cluster.ring.Zones;
 import dev.stardust.ops.apiclient.ApiClient;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.member.Identity;
-import dev.stardust.ops.member.Member;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.node.member.NodeRuntime;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Vms;
-import dev.stardust.vm.catalog.Catalog;
-import dev.stardust.vm.catalog.ClusterSetting;
-import dev.stardust.vm.catalog.CopyEntry;
-import dev.stardust.vm.catalog.HostLabels;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.ops.setup.config.Identity;
+import dev.stardust.vm.state.ClusterSetting;
+import dev.stardust.vm.state.CopyEntry;
+import dev.stardust.vm.state.HostLabels;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.StateCache;
+import dev.stardust.vm.state.VmEntry;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -48,14 +48,14 @@ final class LargeCluster {
     private static final int LEASE_S = 120;
 
     /** The interval of a host with the default lease. */
-    private static final long RENEWAL_MS = Member.LEASE_TTL_MS / 4;
+    private static final long RENEWAL_MS = NodeRuntime.LEASE_TTL_MS / 4;
 
     private final Teardown teardown;
     private final Path directory;
     private final LocalCluster local;
     private final LocalCluster.Member node;
     private final List<HostSimulator> hosts = new ArrayList<>();
-    private RaftRegistry listener;
+    private RaftKvStore listener;
 
     /** Starts the node. The teardown stops everything that this object starts. */
     LargeCluster(Teardown teardown) throws IOException {
@@ -106,7 +106,7 @@ final class LargeCluster {
     private void startListener() throws IOException, InterruptedException {
         HostSimulator voter = hosts.get(0);
         HostSimulator host = hosts.get(1);
-        try (RaftRegistry temporary = startPeer(voter)) {
+        try (RaftKvStore temporary = startPeer(voter)) {
             api().ask(
                             Nodes.ADMIT,
                             new Nodes.Newcomer(
@@ -125,9 +125,9 @@ final class LargeCluster {
         }
     }
 
-    private RaftRegistry startPeer(HostSimulator host) throws IOException {
+    private RaftKvStore startPeer(HostSimulator host) throws IOException {
         UUID group = UUID.fromString(api().ask(Nodes.CLUSTER, null).uuid());
-        return RaftRegistry.start(
+        return RaftKvStore.start(
                 RaftSettings.joining(host.id(), host.address().raft(), group, directory.resolve(host.id()))
                         .withMaxVoters(1)
                         .withTimes(LIMIT_MS, ELECTION_TIMEOUT_MS));
@@ -169,14 +169,14 @@ final class LargeCluster {
 
     /** Reports each host's chunks as replicated, once the leader has stored the zones in the hash ring. */
     private void reportCopies() {
-        Catalog catalog = Catalog.of(listener);
+        StateCache stateCache = StateCache.of(listener);
         Supplier<RingSnapshot> ring = () -> RingSnapshot.fromJson(
                 listener.now().get(RingSnapshot.KEY).orElseThrow().value());
         LocalCluster.await(
                 "the hash ring has all zones",
                 LIMIT_MS,
                 () -> ring.get().zones().size() > hosts.size());
-        CopyEntry done = CopyEntry.due(ring.get(), catalog.now()).at(100, "");
+        CopyEntry done = CopyEntry.due(ring.get(), stateCache.now()).at(100, "");
         commit(hosts.stream().map(host -> Kind.COPIES.put(host.id(), done)).toList());
     }
 

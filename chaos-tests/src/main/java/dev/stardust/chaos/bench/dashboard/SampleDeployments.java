@@ -1,14 +1,14 @@
 package dev.stardust.chaos.bench.dashboard;
 
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.vm.catalog.DeploymentEntry;
-import dev.stardust.vm.catalog.Kind;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.catalog.Revision;
-import dev.stardust.vm.catalog.VmEntry;
+import dev.stardust.cluster.kv.Op;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
-import dev.stardust.vm.spec.Rules;
+import dev.stardust.vm.spec.RunPolicy;
+import dev.stardust.vm.state.DeploymentEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.Revision;
+import dev.stardust.vm.state.VmEntry;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -23,8 +23,8 @@ final class SampleDeployments {
     private static final int[] MEMORY_MIB = {256, 512, 512, 1024, 1024, 2048, 4096, 8192};
 
     /** The node checks that these VMs could fail over, which is work that the page causes. */
-    private static final Rules RESTARTING =
-            Rules.builder().restart(Rules.Restart.ALWAYS).build();
+    private static final RunPolicy RESTARTING =
+            RunPolicy.builder().restart(RunPolicy.Restart.ALWAYS).build();
 
     private SampleDeployments() {}
 

@@ -27,9 +27,9 @@ final class ContainerPart {
 
     static void measure(DensityNode node, int rounds, Teardown teardown, Report report) throws IOException {
         report.add("## A container that runs `true`, from start to exit");
-        List<String> podman = Podman.command(node.cluster().folder(), teardown);
+        List<String> podman = Podman.command(node.cluster().directory(), teardown);
         List<String> stardust = ResidentCli.command(
-                Version.today(), node.cluster(), node.cluster().folder());
+                Version.today(), node.cluster(), node.cluster().directory());
         run(podman, "load -i " + node.importDebian());
         teardown.add(node::stop); // A killed node would leave its NAT bridge behind.
         Timings took = new Timings();

@@ -3,8 +3,8 @@ package dev.stardust.chaos.bench.density;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.bench.InProcessCli;
-import dev.stardust.ops.build.CloudKernel;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.tools.build.CloudKernel;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -41,7 +41,7 @@ record DensityNode(LocalCluster cluster, LocalCluster.Member member) {
 
     /** Returns the path of a temporary file. */
     Path file(String name) {
-        return cluster.folder().resolve(name);
+        return cluster.directory().resolve(name);
     }
 
     /** Imports the kernel and the image {@code debian}, and returns the image's archive. */

@@ -11,7 +11,7 @@ import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.chunk.format.ArchiveImage;
 import dev.stardust.chunk.format.Ext4;
-import dev.stardust.vm.qemu.Accelerator;
+import dev.stardust.vm.spec.driver.Accelerator;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -97,7 +97,7 @@ final class LinuxMemoryPart {
         Path initrd = node.file("plain.cpio");
         BusyboxInitrd.write(linux, initrd, PLAIN_INIT);
         Path disk = Files.createFile(node.file("plain.ext4"));
-        ArchiveImage.make(DensityImages.debian(), disk, node.cluster().folder(), Ext4.Shape.FITTING);
+        ArchiveImage.make(DensityImages.debian(), disk, node.cluster().directory(), Ext4.Shape.FITTING);
         DensityNode.settle(SETTLE_S);
         Footprint before = Footprint.of(List.of());
         List<ProcessHandle> qemus = new ArrayList<>();

@@ -5,8 +5,8 @@ import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.bench.InProcessCli;
 import dev.stardust.chaos.bench.cluster.ThreeNodes;
 import dev.stardust.ops.apiclient.ApiClient;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.net.URI;
 import java.net.URLConnection;
@@ -26,7 +26,7 @@ public record DatabaseCluster(LocalCluster nodes, Path diskload) {
     public static DatabaseCluster start(Teardown teardown) throws IOException {
         DatabaseImage image = DatabaseImage.prepare();
         DatabaseCluster cluster = new DatabaseCluster(ThreeNodes.startWithTls(teardown), image.diskload());
-        Path archive = image.archive(cluster.nodes.folder());
+        Path archive = image.archive(cluster.nodes.directory());
         cluster.run("image import --name " + DatabaseImage.NAME, archive.toString());
         Files.delete(archive);
         return cluster;

@@ -3,7 +3,7 @@ package dev.stardust.chaos.bench.disks;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -34,7 +34,7 @@ final class QemuMirror {
     }
 
     static DiskLoad start(DatabaseCluster cluster, Teardown teardown) throws IOException {
-        Path directory = Files.createDirectory(cluster.nodes().folder().resolve("qemu"));
+        Path directory = Files.createDirectory(cluster.nodes().directory().resolve("qemu"));
         Path mount = new QemuMirror(directory, teardown).mount();
         return new DiskLoad(
                 arguments -> External.run(

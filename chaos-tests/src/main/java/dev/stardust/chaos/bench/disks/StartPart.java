@@ -4,8 +4,8 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.bench.cluster.ThreeNodes;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.List;
@@ -50,7 +50,7 @@ final class StartPart {
         LocalCluster.await(
                 victim.name() + " has given up " + VM,
                 DatabaseCluster.TIMEOUT_MS,
-                () -> Files.notExists(victim.vmFolder(VM)));
+                () -> Files.notExists(victim.vmDirectory(VM)));
         return seconds;
     }
 

@@ -3,7 +3,7 @@ package dev.stardust.chaos.bench.migrate;
 import dev.stardust.chaos.net.NamespaceThread;
 import dev.stardust.chaos.net.Network.Namespace;
 import dev.stardust.chaos.net.ShapedLink;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;

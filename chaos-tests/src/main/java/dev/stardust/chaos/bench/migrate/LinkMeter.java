@@ -1,7 +1,7 @@
 package dev.stardust.chaos.bench.migrate;
 
 import dev.stardust.chaos.net.ShapedLink;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -3,7 +3,7 @@ package dev.stardust.chaos.bench.migrate;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.net.ShapedLink;
 import dev.stardust.chaos.net.ShapedLink.Shape;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -16,12 +16,12 @@ import dev.stardust.chaos.net.ShapedLink;
 import dev.stardust.cluster.security.Trust;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.ops.apiclient.ApiClient;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import dev.stardust.ops.resource.Vms.Migration;
 import dev.stardust.ops.resource.Vms.Round;
-import dev.stardust.vm.layout.DataLayout;
-import dev.stardust.vm.worker.FileTree;
+import dev.stardust.vm.platform.DataLayout;
+import dev.stardust.vm.platform.FileTree;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -103,7 +103,7 @@ final class LinkedNodes {
 
     /** Creates hard links, because a worker may exit when its last VM has left. */
     private List<Path> keepWorkerLogs(Member node) throws IOException {
-        Path directory = Files.createTempDirectory(cluster.folder(), "logs-");
+        Path directory = Files.createTempDirectory(cluster.directory(), "logs-");
         List<Path> links = new ArrayList<>();
         for (Path log : QemuPause.workerLogs(node)) {
             links.add(Files.createLink(directory.resolve("log-" + links.size()), log));

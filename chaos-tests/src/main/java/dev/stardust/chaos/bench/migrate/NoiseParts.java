@@ -5,7 +5,7 @@ import dev.stardust.chaos.bench.vmm.BenchPrograms;
 import dev.stardust.chaos.linux.ContainerArchive;
 import dev.stardust.chaos.net.ShapedLink.Shape;
 import dev.stardust.chaos.report.ReportTable;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;

@@ -8,11 +8,11 @@ import dev.stardust.chaos.lab.SharedLibraries;
 import dev.stardust.chaos.linux.ContainerArchive;
 import dev.stardust.chaos.net.Network;
 import dev.stardust.chaos.net.Network.Namespace;
-import dev.stardust.ops.build.CloudKernel;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.ops.local.NetworkRemoval;
-import dev.stardust.vm.overlay.Routers;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
+import dev.stardust.ops.setup.local.NetworkRemoval;
+import dev.stardust.ops.tools.build.CloudKernel;
+import dev.stardust.vm.network.overlay.Routers;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -67,7 +67,7 @@ record BenchCluster(Tunnel tunnel, LocalCluster nodes, List<Namespace> hosts) {
     }
 
     Path file(String name) {
-        return nodes.folder().resolve(name);
+        return nodes.directory().resolve(name);
     }
 
     /** Runs a Stardust command whose arguments contain no spaces, and returns its output. */
@@ -90,7 +90,7 @@ record BenchCluster(Tunnel tunnel, LocalCluster nodes, List<Namespace> hosts) {
         }
         Path iperf = External.find("iperf3").orElseThrow();
         List<Path> files = new ArrayList<>(
-                SharedLibraries.of(List.of(iperf), nodes.folder()).values());
+                SharedLibraries.of(List.of(iperf), nodes.directory()).values());
         files.add(iperf);
         run("image import --name " + IMAGE + " " + ContainerArchive.withHostFiles(file(IMAGE + ".tar"), files));
     }

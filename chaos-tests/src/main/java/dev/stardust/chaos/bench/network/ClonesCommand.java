@@ -12,8 +12,8 @@ import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.text.Sizes;
-import dev.stardust.ops.build.CloudKernel;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.tools.build.CloudKernel;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -94,7 +94,7 @@ public final class ClonesCommand implements Callable<Integer>, Need.Declared {
         Path images = ShopImages.build();
         try (Teardown teardown = new Teardown()) {
             cluster = BenchCluster.start(Tunnel.WIREGUARD, teardown);
-            ShopImages.serve(images, cluster.nodes().folder(), registry -> {
+            ShopImages.serve(images, cluster.nodes().directory(), registry -> {
                 Process server = new ProcessBuilder(
                                 cluster.hosts().get(BenchCluster.CLIENT_HOST).wrap(List.of(registry)))
                         .start();
@@ -219,7 +219,7 @@ public final class ClonesCommand implements Callable<Integer>, Need.Declared {
     }
 
     private long usedBytes() {
-        return DiskUse.byEntry(cluster.nodes().folder(), "total").get("total");
+        return DiskUse.byEntry(cluster.nodes().directory(), "total").get("total");
     }
 
     private String runtime() {

@@ -7,7 +7,7 @@ import dev.stardust.chaos.bench.QemuPause;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.chaos.report.Summary;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.time.Instant;

@@ -8,7 +8,7 @@ import dev.stardust.chaos.net.Network.Namespace;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.chaos.report.Summary;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;

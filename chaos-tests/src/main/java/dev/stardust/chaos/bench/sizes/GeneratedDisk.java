@@ -20,11 +20,11 @@ import dev.stardust.chunk.volume.MachineDisk;
 import dev.stardust.chunk.volume.ManifestVolume;
 import dev.stardust.chunk.volume.OverlaySealer;
 import dev.stardust.chunk.volume.SharedMaps;
-import dev.stardust.vm.catalog.Roots;
-import dev.stardust.vm.mirror.CopyPaths;
-import dev.stardust.vm.mirror.DirtyRegionFile;
-import dev.stardust.vm.mirror.DiskCopy;
-import dev.stardust.vm.mirror.RegionLayout;
+import dev.stardust.vm.state.Roots;
+import dev.stardust.vm.worker.mirror.CopyPaths;
+import dev.stardust.vm.worker.mirror.DirtyRegionFile;
+import dev.stardust.vm.worker.mirror.DiskCopy;
+import dev.stardust.vm.worker.mirror.RegionLayout;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
@@ -48,7 +48,7 @@ final class GeneratedDisk {
     static final int CHANGED_MIB = 10;
 
     private final Random random = new Random(1);
-    private final Path folder;
+    private final Path directory;
     private final ChunkStore store;
     private final SegmentReader segments;
     private final long dataBytes;
@@ -58,8 +58,8 @@ final class GeneratedDisk {
     private ChunkId root;
     private MachineDisk disk;
 
-    private GeneratedDisk(Path folder, ChunkStore store, SegmentReader segments, long dataBytes) {
-        this.folder = folder;
+    private GeneratedDisk(Path directory, ChunkStore store, SegmentReader segments, long dataBytes) {
+        this.directory = directory;
         this.store = store;
         this.segments = segments;
         this.dataBytes = dataBytes;
@@ -68,11 +68,11 @@ final class GeneratedDisk {
 
     /** The arguments are an empty directory, and the GiB of data. The disk grows to eight times that. */
     public static void main(String[] args) throws IOException {
-        Path folder = Path.of(args[0]);
-        ScratchFile.createIn(folder);
-        try (ChunkStore store = ChunkStore.open(folder.resolve("segments"));
-                SegmentReader segments = new SegmentReader(store.folder(), store.uuid())) {
-            new GeneratedDisk(folder, store, segments, Long.parseLong(args[1]) << 30).run();
+        Path directory = Path.of(args[0]);
+        ScratchFile.createIn(directory);
+        try (ChunkStore store = ChunkStore.open(directory.resolve("segments"));
+                SegmentReader segments = new SegmentReader(store.directory(), store.uuid())) {
+            new GeneratedDisk(directory, store, segments, Long.parseLong(args[1]) << 30).run();
         }
     }
 
@@ -113,14 +113,14 @@ final class GeneratedDisk {
     }
 
     private DiskLayers layers(String name) throws IOException {
-        return DiskLayers.of(folder.resolve(name + ".extents"), folder.resolve(name + ".delta"));
+        return DiskLayers.of(directory.resolve(name + ".extents"), directory.resolve(name + ".delta"));
     }
 
     private MachineDisk start(String name) throws IOException {
         maps.link(layers(name).extents(), ManifestStore.read(root, store), root);
         MachineDisk started = MachineDisk.open(
                 layers(name),
-                MachineDisk.Ground.withOverlays(map -> ManifestVolume.of(map, segments, missing -> {})),
+                MachineDisk.BaseLayer.withOverlays(map -> ManifestVolume.of(map, segments, missing -> {})),
                 MachineDisk.Use.WRITE);
         readBack(started);
         return started;
@@ -166,7 +166,7 @@ final class GeneratedDisk {
     }
 
     private MachineDisk open(DiskLayers files) throws IOException {
-        return MachineDisk.open(files, MachineDisk.Ground.of(store), MachineDisk.Use.WRITE);
+        return MachineDisk.open(files, MachineDisk.BaseLayer.of(store), MachineDisk.Use.WRITE);
     }
 
     private void migrate() throws IOException {
@@ -222,7 +222,7 @@ final class GeneratedDisk {
         int layer = disk.freeze();
         DiskLayers frozen = layers("disk").below(layer);
         Manifest before = ExtentMap.open(frozen.extents(frozen.ground())).readManifest(store);
-        try (MachineDisk old = MachineDisk.open(frozen, MachineDisk.Ground.of(store), MachineDisk.Use.FROZEN)) {
+        try (MachineDisk old = MachineDisk.open(frozen, MachineDisk.BaseLayer.of(store), MachineDisk.Use.FROZEN)) {
             root = ManifestStore.writeChanges(old.seal(before, store, 2), before, store);
         }
         store.sync();

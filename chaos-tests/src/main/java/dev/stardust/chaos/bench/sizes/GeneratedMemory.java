@@ -1,12 +1,12 @@
 package dev.stardust.chaos.bench.sizes;
 
-import dev.stardust.chunk.arrival.ArrivingFile;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Manifest;
 import dev.stardust.chunk.manifest.PageRuns;
 import dev.stardust.chunk.manifest.PatchedManifest;
 import dev.stardust.chunk.manifest.ScratchFile;
 import dev.stardust.chunk.store.ChunkStore;
+import dev.stardust.chunk.volume.lazy.LazyFile;
 import dev.stardust.vm.snapshot.ParentMemory;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -21,23 +21,23 @@ final class GeneratedMemory {
     private static final int WINDOW_BYTES = PageRuns.WINDOW_PAGES * PageRuns.PAGE_BYTES;
 
     private final Random random = new Random(1);
-    private final Path folder;
+    private final Path directory;
     private final ChunkStore store;
     private final long sizeBytes;
     private ChunkId root;
 
-    private GeneratedMemory(Path folder, ChunkStore store, long sizeBytes) {
-        this.folder = folder;
+    private GeneratedMemory(Path directory, ChunkStore store, long sizeBytes) {
+        this.directory = directory;
         this.store = store;
         this.sizeBytes = sizeBytes;
     }
 
     /** The arguments are an empty directory, and the GiB of memory, all of which the guest uses. */
     public static void main(String[] args) throws IOException {
-        Path folder = Path.of(args[0]);
-        ScratchFile.createIn(folder);
-        try (ChunkStore store = ChunkStore.open(folder.resolve("segments"))) {
-            GeneratedMemory memory = new GeneratedMemory(folder, store, Long.parseLong(args[1]) << 30);
+        Path directory = Path.of(args[0]);
+        ScratchFile.createIn(directory);
+        try (ChunkStore store = ChunkStore.open(directory.resolve("segments"))) {
+            GeneratedMemory memory = new GeneratedMemory(directory, store, Long.parseLong(args[1]) << 30);
             Steps.measure("store the first manifest", memory::generate);
             Steps.measure("later snapshot", memory::snapshot);
             Steps.measure("clone or restore, until the guest can run", memory::restore);
@@ -79,6 +79,6 @@ final class GeneratedMemory {
     }
 
     private void restore() throws IOException {
-        ArrivingFile.create(folder.resolve("memory" + ArrivingFile.END), PatchedManifest.read(root, store), store);
+        LazyFile.create(directory.resolve("memory" + LazyFile.END), PatchedManifest.read(root, store), store);
     }
 }

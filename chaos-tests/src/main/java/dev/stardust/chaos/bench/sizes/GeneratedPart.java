@@ -3,7 +3,7 @@ package dev.stardust.chaos.bench.sizes;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
-import dev.stardust.chunk.file.TemporaryDirectory;
+import dev.stardust.chunk.store.file.TemporaryDirectory;
 import dev.stardust.hypervisor.libc.JvmOptions;
 import java.io.IOException;
 import java.nio.file.Files;

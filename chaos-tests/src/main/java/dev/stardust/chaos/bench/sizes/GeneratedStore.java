@@ -19,16 +19,16 @@ import java.nio.file.Path;
 final class GeneratedStore {
     static final int CHUNK_BYTES = Long.BYTES;
 
-    private final Path folder;
+    private final Path directory;
     private final long chunks;
     private final DirectoryBucket bucket;
     private ChunkStore store;
     private ChunkId root;
 
-    private GeneratedStore(Path folder, long dataBytes) {
-        this.folder = folder;
+    private GeneratedStore(Path directory, long dataBytes) {
+        this.directory = directory;
         chunks = dataBytes / GeneratedDisk.CHUNK_BYTES;
-        bucket = new DirectoryBucket(folder.resolve("bucket"));
+        bucket = new DirectoryBucket(directory.resolve("bucket"));
     }
 
     /** The arguments are an empty directory, and the GiB of data that the chunks stand for. */
@@ -53,7 +53,7 @@ final class GeneratedStore {
     }
 
     private void open() throws IOException {
-        store = ChunkStore.open(folder.resolve("segments"));
+        store = ChunkStore.open(directory.resolve("segments"));
     }
 
     private static ByteBuffer content(long number) {

@@ -7,8 +7,8 @@ import dev.stardust.chaos.bench.disks.Measurements;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.chaos.s3.S3Server;
-import dev.stardust.chunk.file.TemporaryDirectory;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.chunk.store.file.TemporaryDirectory;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.List;
@@ -63,7 +63,8 @@ final class RealPart {
                 S3Server.authorize(node.data());
             }
             RealPart part = new RealPart(
-                    cluster, teardown.add(new S3Server(cluster.nodes().folder().resolve("s3"))));
+                    cluster,
+                    teardown.add(new S3Server(cluster.nodes().directory().resolve("s3"))));
             for (int scale : SCALES) {
                 part.measureAt(scale);
             }
@@ -94,7 +95,7 @@ final class RealPart {
     }
 
     private void measurePeers(String size) throws IOException {
-        try (TemporaryDirectory work = TemporaryDirectory.in(cluster.nodes().folder(), "peers-")) {
+        try (TemporaryDirectory work = TemporaryDirectory.in(cluster.nodes().directory(), "peers-")) {
             DiskBackupPeers tools = new DiskBackupPeers(work.path());
             cluster.run("volume export " + VM, tools.disk().toString());
             tools.backUpFirst();

@@ -3,7 +3,7 @@ package dev.stardust.chaos.bench.store;
 import dev.stardust.chaos.External;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
-import dev.stardust.chaos.lab.TempFolder;
+import dev.stardust.chaos.lab.TempDirectory;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.Summary;
 import dev.stardust.chaos.s3.S3Server;
@@ -19,15 +19,15 @@ import java.util.Map;
 import java.util.stream.Stream;
 
 /** Compares backups to S3Proxy and restores from it with restic, as whole commands. */
-record BackupPart(Path folder, List<Path> images, int rounds) {
+record BackupPart(Path directory, List<Path> images, int rounds) {
     void addTo(Report report) throws IOException {
         if (!External.present("restic")) {
             throw new ToolException(ToolException.REFUSED, "restic is not installed. Install it with apt-get");
         }
         Map<String, List<Double>> seconds = new HashMap<>();
         try (Teardown teardown = new Teardown()) {
-            S3Server server = teardown.add(new S3Server(folder.resolve("s3")));
-            GuestNode source = startNode(folder.resolve("source"), teardown);
+            S3Server server = teardown.add(new S3Server(directory.resolve("s3")));
+            GuestNode source = startNode(directory.resolve("source"), teardown);
             Timing imports = Timing.of(() -> images.forEach(
                     image -> source.cli("image import --no-boot --name " + image.getFileName() + " " + image)));
             for (int round = 0; round <= rounds; round++) {
@@ -65,15 +65,15 @@ record BackupPart(Path folder, List<Path> images, int rounds) {
     }
 
     /** Starts a node that has the server's credentials. */
-    static GuestNode startNode(Path directory, Teardown teardown) throws IOException {
-        GuestNode node = GuestNode.create(Files.createDirectories(directory), teardown);
+    static GuestNode startNode(Path dir, Teardown teardown) throws IOException {
+        GuestNode node = GuestNode.create(Files.createDirectories(dir), teardown);
         S3Server.authorize(node.member().data());
         return node.start();
     }
 
     private Map<String, Timing> measure(S3Server server, GuestNode source, int round) throws IOException {
         Map<String, Timing> times = new HashMap<>();
-        try (TempFolder work = TempFolder.create(folder, "");
+        try (TempDirectory work = TempDirectory.create(directory, "");
                 Teardown teardown = new Teardown()) {
             Map<String, String> restic = new HashMap<>(S3Server.CREDENTIALS);
             restic.put("AWS_DEFAULT_REGION", "us-east-1");
@@ -118,7 +118,7 @@ record BackupPart(Path folder, List<Path> images, int rounds) {
                         "STARDUST_RESIDENT",
                         "on",
                         "XDG_RUNTIME_DIR",
-                        folder.toString(),
+                        directory.toString(),
                         "STARDUST_NODE",
                         node.cluster().client(node.member()).address(),
                         "STARDUST_TOKEN_FILE",

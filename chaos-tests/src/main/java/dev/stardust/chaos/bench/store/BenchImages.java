@@ -1,7 +1,7 @@
 package dev.stardust.chaos.bench.store;
 
 import dev.stardust.chaos.External;
-import dev.stardust.chaos.lab.TempFolder;
+import dev.stardust.chaos.lab.TempDirectory;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -18,15 +18,15 @@ final class BenchImages {
     private static final String SIZE_MIB = "768";
     private static final int TIMEOUT_S = 900;
 
-    private final Path folder;
+    private final Path directory;
 
-    BenchImages(Path folder) {
-        this.folder = folder;
+    BenchImages(Path directory) {
+        this.directory = directory;
     }
 
     /** Builds the missing images and returns all of them, in name order. */
     List<Path> make() throws IOException {
-        Files.createDirectories(folder);
+        Files.createDirectories(directory);
         Path a = debian("a", "");
         Path b = debian("b", "python3,python3-numpy,git");
         Path c = debian("c", "nginx");
@@ -35,16 +35,16 @@ final class BenchImages {
 
     /** Builds only image a. */
     Path minbase() throws IOException {
-        Files.createDirectories(folder);
+        Files.createDirectories(directory);
         return debian("a", "");
     }
 
     private Path debian(String name, String packages) throws IOException {
-        Path image = folder.resolve(name);
+        Path image = directory.resolve(name);
         if (Files.exists(image)) {
             return image;
         }
-        try (TempFolder work = TempFolder.create(folder, name + "-")) {
+        try (TempDirectory work = TempDirectory.create(directory, name + "-")) {
             Path root = work.path().resolve("root");
             List<String> bootstrap = new ArrayList<>(List.of("mmdebstrap", "--variant=minbase", "--mode=root"));
             if (!packages.isEmpty()) {
@@ -63,11 +63,11 @@ final class BenchImages {
 
     /** Copies an image, adds 8 MB of files to it and removes two files. */
     private Path changed(String name, Path from) throws IOException {
-        Path image = folder.resolve(name);
+        Path image = directory.resolve(name);
         if (Files.exists(image)) {
             return image;
         }
-        try (TempFolder work = TempFolder.create(folder, name + "-")) {
+        try (TempDirectory work = TempDirectory.create(directory, name + "-")) {
             Path copy = work.path().resolve("image");
             External.run(TIMEOUT_S, List.of("cp", "--sparse=always", from.toString(), copy.toString()));
             Path script = work.path().resolve("script");

@@ -11,12 +11,12 @@ import java.util.List;
 import java.util.Locale;
 
 /** Measures how long a local store takes to clone a volume of an image. */
-record ClonePart(Path folder, Path image, int clones) {
+record ClonePart(Path directory, Path image, int clones) {
     private static final double MS = 1e6;
 
     void addTo(Report report) throws IOException {
         List<Double> times = new ArrayList<>();
-        try (LocalStore store = LocalStore.open(folder.resolve("store"))) {
+        try (LocalStore store = LocalStore.open(directory.resolve("store"))) {
             store.importFile("base", image, false, Progress.NONE);
             store.volumes().createFrom("base", store.image("base"));
             for (int i = 0; i < clones; i++) {

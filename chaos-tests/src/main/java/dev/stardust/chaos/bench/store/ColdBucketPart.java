@@ -12,22 +12,22 @@ import java.util.List;
 import java.util.Locale;
 
 /** Measures how much a new cluster reads from a bucket until a VM with a 1 GiB Debian image prints its first line. */
-record ColdBucketPart(Path folder, Path debian) {
+record ColdBucketPart(Path directory, Path debian) {
     private static final long IMAGE_BYTES = 1L << 30;
     private static final int FILLER_MIB = 400;
     private static final int TIMEOUT_S = 300;
 
     void addTo(Report report) throws IOException {
         try (Teardown teardown = new Teardown()) {
-            S3Server server = teardown.add(new S3Server(folder.resolve("s3")));
+            S3Server server = teardown.add(new S3Server(directory.resolve("s3")));
             try (Teardown lost = new Teardown()) {
-                GuestNode source = BackupPart.startNode(folder.resolve("old"), lost);
+                GuestNode source = BackupPart.startNode(directory.resolve("old"), lost);
                 source.cli("image build busybox"); // Imports the default kernel.
                 source.cli("image import --boot --name debian " + buildImage());
                 source.cli("cluster backup --to " + server.url("cold"));
             }
             FaultProxy counter = teardown.add(new FaultProxy(server.port()));
-            GuestNode node = BackupPart.startNode(folder.resolve("new"), teardown);
+            GuestNode node = BackupPart.startNode(directory.resolve("new"), teardown);
             Timing time = Timing.of(() -> {
                 node.cli("cluster restore --yes --from " + S3Server.url("cold", counter));
                 String output = node.cli("run --name cold --memory 256MiB debian cat /etc/os-release");
@@ -53,7 +53,7 @@ record ColdBucketPart(Path folder, Path debian) {
     }
 
     private Path buildImage() {
-        Path image = folder.resolve("image");
+        Path image = directory.resolve("image");
         String script = "cp --sparse=always \"$1\" \"$2\"; resize2fs -f \"$2\" 1G; head -c " + FILLER_MIB
                 + "M /dev/urandom >\"$2.filler\"; debugfs -w -R \"write $2.filler filler\" \"$2\"; rm \"$2.filler\"";
         External.run(TIMEOUT_S, List.of("sh", "-ec", script, "sh", debian.toString(), image.toString()));

@@ -8,9 +8,9 @@ import dev.stardust.chunk.store.ChunkMissingException;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.chunk.volume.DiskUsage;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.vm.layout.DataLayout;
-import dev.stardust.vm.start.HostDisks;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.vm.machine.HostDisks;
+import dev.stardust.vm.platform.DataLayout;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -28,7 +28,7 @@ import java.util.stream.Stream;
  * @param vms the number of VMs, which is rounded down to the same number for each image, but at least one
  * @param ownMb the data that each guest writes and no other guest has
  */
-record DensityPart(Path folder, GuestImages source, int vms, int ownMb) {
+record DensityPart(Path directory, GuestImages source, int vms, int ownMb) {
     private static final String ONE_IMAGE = "one image";
     private static final String ALL_IMAGES = "all images";
     private static final String COLLECTED = "after prune";
@@ -43,12 +43,12 @@ record DensityPart(Path folder, GuestImages source, int vms, int ownMb) {
     private static final double MB = 1e6;
 
     void addTo(Report report) throws IOException {
-        GuestWork work = GuestWork.prepare(folder, ownMb);
+        GuestWork work = GuestWork.prepare(directory, ownMb);
         Map<String, Map<String, Long>> stages = new LinkedHashMap<>();
         try (Teardown teardown = new Teardown()) {
-            GuestNode node = GuestNode.start(folder, teardown);
+            GuestNode node = GuestNode.start(directory, teardown);
             List<String> images = new ArrayList<>();
-            source.addTo(node, folder, image -> {
+            source.addTo(node, directory, image -> {
                 cacheBoot(node, image);
                 images.add(image);
                 stages.put(images.size() == 1 ? ONE_IMAGE : ALL_IMAGES, measure(node));
@@ -106,7 +106,7 @@ record DensityPart(Path folder, GuestImages source, int vms, int ownMb) {
     }
 
     private static DiskLayers disk(GuestNode node, String vm) throws IOException {
-        return HostDisks.layers(node.member().vmFolder(vm), 0);
+        return HostDisks.layers(node.member().vmDirectory(vm), 0);
     }
 
     private static boolean isDeduplicated(GuestNode node, String vm) {
@@ -129,7 +129,7 @@ record DensityPart(Path folder, GuestImages source, int vms, int ownMb) {
         try (ChunkStore store =
                 ChunkStore.open(DataLayout.segments(node.member().data()))) {
             for (String image : images) {
-                copies = copies.plus(DiskCopies.measure(disk(node, image + "-0"), store, each, folder));
+                copies = copies.plus(DiskCopies.measure(disk(node, image + "-0"), store, each, directory));
             }
         }
         return copies;

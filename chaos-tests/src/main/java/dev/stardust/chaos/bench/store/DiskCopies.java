@@ -38,7 +38,7 @@ record DiskCopies(long nominalBytes, long sparseBytes, long baseBytes, long over
         Path overlay = scratch.resolve("overlay.qcow2");
         Manifest image = ManifestStore.read(ExtentMap.open(files.extents()).manifest(), store);
         export(ManifestVolume.of(image, store), base);
-        try (MachineDisk disk = MachineDisk.open(files, MachineDisk.Ground.of(store), MachineDisk.Use.FROZEN)) {
+        try (MachineDisk disk = MachineDisk.open(files, MachineDisk.BaseLayer.of(store), MachineDisk.Use.FROZEN)) {
             export(disk, copy);
         }
         // Rebasing an empty overlay of the copy onto the image writes the differences between the two.

@@ -14,20 +14,20 @@ public final class DiskUse {
 
     private DiskUse() {}
 
-    static long bytes(Path folder) throws IOException {
-        String line = External.run(TIMEOUT_S, List.of("du", "-s", "-B1", folder.toString()));
+    static long bytes(Path directory) throws IOException {
+        String line = External.run(TIMEOUT_S, List.of("du", "-s", "-B1", directory.toString()));
         return Long.parseLong(line.split("\t")[0].strip());
     }
 
     /** Returns the space of each entry of a directory that is in use, and its whole space under the key {@code total}. */
-    public static Map<String, Long> byEntry(Path folder, String total) {
-        List<String> du = List.of("du", "--all", "--max-depth=1", "-B1", folder.toString());
+    public static Map<String, Long> byEntry(Path directory, String total) {
+        List<String> du = List.of("du", "--all", "--max-depth=1", "-B1", directory.toString());
         // du fails if a file disappears while it runs.
         String lines = RetryPolicy.IMMEDIATE.call(e -> true, () -> External.run(TIMEOUT_S, du));
         Map<String, Long> bytes = new HashMap<>();
         lines.lines().map(line -> line.split("\t", 2)).forEach(fields -> {
             Path entry = Path.of(fields[1]);
-            bytes.put(entry.equals(folder) ? total : entry.getFileName().toString(), Long.parseLong(fields[0]));
+            bytes.put(entry.equals(directory) ? total : entry.getFileName().toString(), Long.parseLong(fields[0]));
         });
         return bytes;
     }

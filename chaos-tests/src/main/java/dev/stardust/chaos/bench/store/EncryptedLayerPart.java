@@ -21,15 +21,15 @@ import java.util.List;
 import java.util.Locale;
 
 /** Measures a writable layer without a guest and in the page cache, where encryption has its largest share. */
-record EncryptedLayerPart(Path folder, int rounds) {
+record EncryptedLayerPart(Path directory, int rounds) {
     private static final int SIZE_BYTES = 256 << 20;
 
     void addTo(Report report) throws IOException {
-        Path secret = Files.createDirectory(folder.resolve("encrypted"));
+        Path secret = Files.createDirectory(directory.resolve("encrypted"));
         Keyring.add(secret, DataKey.generate());
         ReportTable table = new ReportTable("CPU microseconds per request", "plain", "encrypted");
-        try (ChunkStore store = ChunkStore.open(folder.resolve("chunks"));
-                Volume plain = open(folder, store);
+        try (ChunkStore store = ChunkStore.open(directory.resolve("chunks"));
+                Volume plain = open(directory, store);
                 Volume encrypted = open(secret, store)) {
             for (int kib : List.of(4, 1024)) {
                 try (NativeBuffer buffer = new NativeBuffer(kib << 10)) {
@@ -49,9 +49,9 @@ record EncryptedLayerPart(Path folder, int rounds) {
         report.add(table);
     }
 
-    private static Volume open(Path directory, ChunkStore store) throws IOException {
+    private static Volume open(Path dir, ChunkStore store) throws IOException {
         return DeltaVolume.open(
-                directory.resolve("delta"),
+                dir.resolve("delta"),
                 ManifestVolume.of(Manifest.builder(SIZE_BYTES).build(), store),
                 ChunkId.ZERO);
     }

@@ -20,25 +20,25 @@ import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
 /** Measures packing a tar archive of many small files into the chunk store, and compares it with borg. */
 final class FilesPart {
     private static final int MAX_BYTES = 2_000;
-    private static final int FILES_A_FOLDER = 500;
+    private static final int FILES_A_DIRECTORY = 500;
     private static final int BLOCK_BYTES = 4096;
     private static final int TIMEOUT_S = 3_600;
     private static final double MB = 1e6;
     private static final double S = 1e9;
 
-    private final Path folder;
+    private final Path directory;
     private final int files;
 
-    FilesPart(Path folder, int files) {
-        this.folder = folder;
+    FilesPart(Path directory, int files) {
+        this.directory = directory;
         this.files = files;
     }
 
     void addTo(Report report) throws IOException {
-        Files.createDirectories(folder);
-        Path tar = folder.resolve("files.tar");
+        Files.createDirectories(directory);
+        Path tar = directory.resolve("files.tar");
         long bytes = write(tar);
-        Path store = folder.resolve("store");
+        Path store = directory.resolve("store");
         long began = System.nanoTime();
         ImportResult result;
         try (LocalStore local = LocalStore.open(store)) {
@@ -54,7 +54,7 @@ final class FilesPart {
             lookS = (System.nanoTime() - began) / S;
         }
         long ours = DiskUse.bytes(store);
-        Path borg = folder.resolve("borg");
+        Path borg = directory.resolve("borg");
         External.run(TIMEOUT_S, List.of("borg", "init", "-e", "none", borg.toString()));
         began = System.nanoTime();
         External.run(TIMEOUT_S, List.of("borg", "import-tar", "-C", "zstd,3", borg + "::files", tar.toString()));
@@ -81,7 +81,7 @@ final class FilesPart {
     }
 
     private static String path(int i) {
-        return String.format(Locale.ROOT, "d%05d/file-%07d.json", i / FILES_A_FOLDER, i);
+        return String.format(Locale.ROOT, "d%05d/file-%07d.json", i / FILES_A_DIRECTORY, i);
     }
 
     /** Writes files that compress like configuration files and source code. */

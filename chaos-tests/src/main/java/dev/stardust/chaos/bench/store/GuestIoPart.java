@@ -5,7 +5,7 @@ import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.chaos.report.Summary;
 import dev.stardust.chaos.soak.Version;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -21,7 +21,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
 /** Compares a Linux guest's disk throughput with and without background work on its disk, or encryption. */
-record GuestIoPart(Path folder, int rounds) {
+record GuestIoPart(Path directory, int rounds) {
     private static final String VM = "io";
     private static final String PLAIN = "plain";
     private static final long MIB = 1 << 20;
@@ -91,7 +91,7 @@ record GuestIoPart(Path folder, int rounds) {
 
     void addTo(Report report) throws IOException, InterruptedException {
         try (Teardown teardown = new Teardown()) {
-            GuestNode node = GuestNode.start(folder, teardown);
+            GuestNode node = GuestNode.start(directory, teardown);
             node.cli("image build busybox");
             node.cli("cluster set dedup-after " + DEDUP_AFTER_S);
             node.cli("run -d --name " + VM + " busybox sleep 100000");
@@ -128,20 +128,20 @@ record GuestIoPart(Path folder, int rounds) {
     void addEncryptedTo(Report report, Path older) throws IOException {
         try (Teardown teardown = new Teardown()) {
             Path master = Files.writeString(
-                    folder.resolve("master"), UUID.randomUUID().toString());
+                    directory.resolve("master"), UUID.randomUUID().toString());
             Files.writeString(
-                    Files.createDirectories(folder.resolve("e/node-1")).resolve("node.yaml"),
+                    Files.createDirectories(directory.resolve("e/node-1")).resolve("node.yaml"),
                     "master-key-file: " + master);
-            GuestNode plain = GuestNode.start(Files.createDirectory(folder.resolve("p")), teardown);
-            GuestNode encrypted = GuestNode.start(folder.resolve("e"), teardown);
-            encrypted.cli("cluster export-key " + folder.resolve("recovery"));
+            GuestNode plain = GuestNode.start(Files.createDirectory(directory.resolve("p")), teardown);
+            GuestNode encrypted = GuestNode.start(directory.resolve("e"), teardown);
+            encrypted.cli("cluster export-key " + directory.resolve("recovery"));
             encrypted.cli("cluster encrypt");
             List.of(plain, encrypted).forEach(node -> node.cli("cluster set dedup off"));
             Map<String, GuestNode> nodes = new LinkedHashMap<>();
             if (older != null) {
                 nodes.put(
                         "older version",
-                        GuestNode.create(Files.createDirectory(folder.resolve("o")), teardown, Version.in(older))
+                        GuestNode.create(Files.createDirectory(directory.resolve("o")), teardown, Version.in(older))
                                 .start());
             }
             nodes.put(PLAIN, plain);

@@ -3,7 +3,7 @@ package dev.stardust.chaos.bench.store;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.bench.InProcessCli;
 import dev.stardust.chaos.soak.Version;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -12,8 +12,8 @@ import java.util.List;
 record GuestNode(LocalCluster cluster, LocalCluster.Member member) {
     static final int TIMEOUT_MS = 300_000;
 
-    static GuestNode start(Path folder, Teardown teardown) throws IOException {
-        return create(folder, teardown).start();
+    static GuestNode start(Path dir, Teardown teardown) throws IOException {
+        return create(dir, teardown).start();
     }
 
     GuestNode start() throws IOException {
@@ -22,13 +22,13 @@ record GuestNode(LocalCluster cluster, LocalCluster.Member member) {
     }
 
     /** Returns a node that is not started yet. */
-    static GuestNode create(Path folder, Teardown teardown) throws IOException {
-        return create(folder, teardown, Version.today());
+    static GuestNode create(Path dir, Teardown teardown) throws IOException {
+        return create(dir, teardown, Version.today());
     }
 
-    static GuestNode create(Path folder, Teardown teardown, Version version) throws IOException {
+    static GuestNode create(Path dir, Teardown teardown, Version version) throws IOException {
         // Stopped VMs keep their memory reservations.
-        LocalCluster cluster = teardown.add(new LocalCluster(folder, List.of("--memory-mib", "1000000")));
+        LocalCluster cluster = teardown.add(new LocalCluster(dir, List.of("--memory-mib", "1000000")));
         return new GuestNode(cluster, cluster.add("node-1", "127.0.0.1", LocalCluster.freePortBase(1), version::node));
     }
 

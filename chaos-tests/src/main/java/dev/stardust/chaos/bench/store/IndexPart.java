@@ -16,12 +16,12 @@ final class IndexPart {
     private static final int LOOK_EVERY = 10_000;
     private static final double NS = 1e9;
 
-    private final Path folder;
+    private final Path directory;
     private final long chunks;
     private final NativeBuffer chunk = new NativeBuffer(CHUNK_BYTES);
 
-    IndexPart(Path folder, long chunks) {
-        this.folder = folder;
+    IndexPart(Path directory, long chunks) {
+        this.directory = directory;
         this.chunks = chunks;
     }
 
@@ -33,7 +33,7 @@ final class IndexPart {
     void addTo(Report report) throws IOException {
         double most = 0;
         long began = System.nanoTime();
-        try (ChunkStore store = ChunkStore.open(folder)) {
+        try (ChunkStore store = ChunkStore.open(directory)) {
             for (long i = 0; i < chunks; i++) {
                 ChunkId id = id(i);
                 store.put(id, chunk.buffer());
@@ -49,7 +49,7 @@ final class IndexPart {
         double collected;
         SweepReport swept;
         began = System.nanoTime();
-        try (ChunkStore store = ChunkStore.open(folder)) {
+        try (ChunkStore store = ChunkStore.open(directory)) {
             opened = (System.nanoTime() - began) / NS;
             began = System.nanoTime();
             swept = store.collector()

@@ -5,9 +5,9 @@ import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.chaos.web.Nginx;
-import dev.stardust.chunk.file.Tool;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.local.FreePorts;
+import dev.stardust.chunk.store.file.Tool;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.setup.local.FreePorts;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -23,15 +23,15 @@ import java.util.stream.Stream;
 final class PullPart {
     private static final int TIMEOUT_S = 300;
 
-    private final Path folder;
+    private final Path directory;
     private final int rounds;
     private final List<String> environment = new ArrayList<>();
     private final ReportTable table = new ReportTable("tool", "MB received", "of skopeo", "seconds (median)");
     private Nginx nginx;
     private long skopeoBytes;
 
-    PullPart(Path folder, int rounds) {
-        this.folder = folder;
+    PullPart(Path directory, int rounds) {
+        this.directory = directory;
         this.rounds = rounds;
     }
 
@@ -39,7 +39,7 @@ final class PullPart {
         try (Teardown teardown = new Teardown()) {
             startServers(teardown);
             shell("mkdir old; " + Tool.ofSystem("debugfs") + " -R 'rdump / old' '" + debian + "'; cp -r old new");
-            String changes = replaceEveryTenthFile(folder.resolve("new"));
+            String changes = replaceEveryTenthFile(directory.resolve("new"));
             shell(
                     """
                     "$STARDUST" bundle keygen key
@@ -74,17 +74,17 @@ final class PullPart {
     private void startServers(Teardown teardown) throws IOException {
         String registry = "127.0.0.1:" + FreePorts.findBase(1);
         Path config = Files.writeString(
-                folder.resolve("registry.yml"),
+                directory.resolve("registry.yml"),
                 "{version: 0.1, http: {addr: '" + registry + "'}, storage: {filesystem: {rootdirectory: '"
-                        + folder.resolve("registry") + "'}}}");
+                        + directory.resolve("registry") + "'}}}");
         Process process = new ProcessBuilder("docker-registry", "serve", config.toString())
                 .redirectErrorStream(true)
-                .redirectOutput(folder.resolve("registry.log").toFile())
+                .redirectOutput(directory.resolve("registry.log").toFile())
                 .start();
         teardown.add(() -> External.kill(process));
         nginx = teardown.add(
-                new Nginx(folder.resolve("nginx"), "location /v2/ { proxy_pass http://" + registry + "; }"));
-        LocalCluster nodes = teardown.add(new LocalCluster(folder));
+                new Nginx(directory.resolve("nginx"), "location /v2/ { proxy_pass http://" + registry + "; }"));
+        LocalCluster nodes = teardown.add(new LocalCluster(directory));
         LocalCluster.Member node = nodes.add(1, LocalCluster.freePortBase(1));
         nodes.form(TIMEOUT_S * 1000);
         environment.addAll(List.of(
@@ -150,7 +150,7 @@ final class PullPart {
     }
 
     private void shell(String script) {
-        List<String> command = new ArrayList<>(List.of("env", "-C", folder.toString()));
+        List<String> command = new ArrayList<>(List.of("env", "-C", directory.toString()));
         command.addAll(environment);
         command.addAll(List.of("sh", "-ec", script));
         External.run(TIMEOUT_S, command);

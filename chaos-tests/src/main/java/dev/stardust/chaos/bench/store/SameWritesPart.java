@@ -16,22 +16,22 @@ final class SameWritesPart {
 
     private SameWritesPart() {}
 
-    static void run(Path folder, Report report) throws IOException {
+    static void run(Path directory, Report report) throws IOException {
         try (Teardown teardown = new Teardown()) {
-            GuestNode node = GuestNode.start(folder, teardown);
+            GuestNode node = GuestNode.start(directory, teardown);
             node.cli("image build busybox");
             node.cli("cluster set dedup off");
             // The guests swap the bytes of this disk, so the store does not have their data yet.
             byte[] random = new byte[48 << 20];
             new Random(1).nextBytes(random);
-            node.cli("image import --name source " + Files.write(folder.resolve("source"), random));
-            write(node, folder, "first", "true");
+            node.cli("image import --name source " + Files.write(directory.resolve("source"), random));
+            write(node, directory, "first", "true");
             node.cli("prune");
             long empty = node.bytes("vms", "segments");
             for (int i = 0; i < VMS; i++) {
                 write(
                         node,
-                        folder,
+                        directory,
                         "vm-" + i,
                         "dd if=/dev/vdb of=/data bs=1000000 count=" + BYTES / 1_000_000 + " conv=swab,fsync");
             }
@@ -57,10 +57,10 @@ final class SameWritesPart {
         }
     }
 
-    private static void write(GuestNode node, Path folder, String vm, String script) throws IOException {
+    private static void write(GuestNode node, Path directory, String vm, String script) throws IOException {
         String file = "{name: VM, vms: [{name: VM, image: busybox, memory: 192MiB, command: [sleep, '1000'],"
                 + " disks: [{image: source, readonly: true}]}]}";
-        node.cli("deploy " + Files.writeString(folder.resolve("vm.yaml"), file.replace("VM", vm)));
+        node.cli("deploy " + Files.writeString(directory.resolve("vm.yaml"), file.replace("VM", vm)));
         node.shell(vm, script);
         node.cli("stop " + vm);
     }

@@ -32,20 +32,20 @@ final class ScalePart {
     private static final int MIB = 1 << 20;
     private static final int CHUNKS_PER_WRITTEN_MIB = 1_000;
 
-    private final Path folder;
+    private final Path directory;
     private final int chunks;
     private final Map<String, Double> figures = new LinkedHashMap<>();
     private long lapNs = cpuNs();
 
-    private ScalePart(Path folder, int chunks) {
-        this.folder = folder;
+    private ScalePart(Path directory, int chunks) {
+        this.directory = directory;
         this.chunks = chunks;
     }
 
-    static void run(Path folder, Report report) throws IOException {
-        new ScalePart(folder.resolve("warm-up"), 2 * CHUNKS).measure();
-        Map<String, Double> small = new ScalePart(folder.resolve("small"), CHUNKS).measure();
-        Map<String, Double> large = new ScalePart(folder.resolve("large"), 10 * CHUNKS).measure();
+    static void run(Path directory, Report report) throws IOException {
+        new ScalePart(directory.resolve("warm-up"), 2 * CHUNKS).measure();
+        Map<String, Double> small = new ScalePart(directory.resolve("small"), CHUNKS).measure();
+        Map<String, Double> large = new ScalePart(directory.resolve("large"), 10 * CHUNKS).measure();
         report.add("An image of compressible 4 KiB chunks, and a disk on it with 1 MiB of random writes for every 1,000"
                 + " chunks. Times are CPU times of the whole process.");
         ReportTable table = new ReportTable("", "100,000 chunks", "1,000,000 chunks", "factor");
@@ -71,8 +71,8 @@ final class ScalePart {
     private Map<String, Double> measure() throws IOException {
         ChunkId root = fill();
         lap("store the chunks");
-        try (ChunkStore store = ChunkStore.open(folder.resolve("segments"))) {
-            DiskLayers files = new DiskLayers(folder.resolve("extents"), folder.resolve("delta"), 0, 0);
+        try (ChunkStore store = ChunkStore.open(directory.resolve("segments"))) {
+            DiskLayers files = new DiskLayers(directory.resolve("extents"), directory.resolve("delta"), 0, 0);
             ExtentMap.write(files.extents(), ManifestStore.read(root, store), root, store);
             lap("open the store and map the image");
             ChunkId overlay = deduplicate(files, store);
@@ -104,7 +104,7 @@ final class ScalePart {
     }
 
     private ChunkId fill() throws IOException {
-        try (ChunkStore store = ChunkStore.open(folder.resolve("segments"))) {
+        try (ChunkStore store = ChunkStore.open(directory.resolve("segments"))) {
             Manifest.Builder image = Manifest.builder((long) chunks * BLOCK_BYTES);
             ByteBuffer chunk = ByteBuffer.allocateDirect(BLOCK_BYTES);
             for (long i = 0; i < chunks; i++) {
@@ -116,7 +116,7 @@ final class ScalePart {
 
     /** Writes to the disk, and returns the manifest of the deduplicated writes. */
     private ChunkId deduplicate(DiskLayers files, ChunkStore store) throws IOException {
-        try (MachineDisk disk = MachineDisk.open(files, MachineDisk.Ground.of(store), MachineDisk.Use.WRITE)) {
+        try (MachineDisk disk = MachineDisk.open(files, MachineDisk.BaseLayer.of(store), MachineDisk.Use.WRITE)) {
             SplittableRandom random = new SplittableRandom(1);
             NativeBuffer data = new NativeBuffer(MIB);
             byte[] bytes = new byte[MIB];

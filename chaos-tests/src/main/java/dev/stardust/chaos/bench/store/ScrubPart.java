@@ -18,17 +18,17 @@ final class ScrubPart {
     private static final int RUNS = 5;
     private static final double MB = 1e6;
 
-    private final Path folder;
+    private final Path directory;
     private final List<Path> images;
 
-    ScrubPart(Path folder, List<Path> images) {
-        this.folder = folder;
+    ScrubPart(Path directory, List<Path> images) {
+        this.directory = directory;
         this.images = images;
     }
 
     void addTo(Report report) throws IOException {
         List<Timing> timings = new ArrayList<>();
-        try (LocalStore store = LocalStore.open(folder)) {
+        try (LocalStore store = LocalStore.open(directory)) {
             for (Path image : images) {
                 store.importFile(image.getFileName().toString(), image, false, Progress.NONE);
             }

@@ -6,8 +6,8 @@ import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
-import dev.stardust.ops.build.BuildCache;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.tools.build.BuildCache;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -100,7 +100,7 @@ public final class StoreCommand implements Callable<Integer>, Need.Declared {
     @FunctionalInterface
     private interface Part {
         /** Runs the part in an empty directory, which is deleted afterwards. */
-        void run(Path folder, Report report) throws Exception;
+        void run(Path directory, Report report) throws Exception;
     }
 
     /** Lists the parts for the help text. */
@@ -113,29 +113,31 @@ public final class StoreCommand implements Callable<Integer>, Need.Declared {
 
     private Map<String, Part> allParts() {
         Map<String, Part> all = new LinkedHashMap<>();
-        all.put("speeds", (folder, report) -> new CoreSpeeds(images().get(1)).addTo(report));
-        all.put("cuts", (folder, report) -> new ChunkSizePart(images()).addTo(report));
-        all.put("scrub", (folder, report) -> new ScrubPart(folder, images()).addTo(report));
-        all.put("index", (folder, report) -> new IndexPart(folder, chunks).addTo(report));
-        all.put("files", (folder, report) -> new FilesPart(folder, files).addTo(report));
-        all.put("clone", (folder, report) -> new ClonePart(folder, images().get(1), clones).addTo(report));
-        all.put("density", (folder, report) -> new DensityPart(folder, GuestImages.flat(), vms, 10).addTo(report));
-        all.put("layered", (folder, report) -> new DensityPart(folder, GuestImages.layered(), vms, 10).addTo(report));
-        all.put("mixed", (folder, report) -> new DensityPart(folder, GuestImages.mixed(cache(), bases), vms, 20)
+        all.put("speeds", (directory, report) -> new CoreSpeeds(images().get(1)).addTo(report));
+        all.put("cuts", (directory, report) -> new ChunkSizePart(images()).addTo(report));
+        all.put("scrub", (directory, report) -> new ScrubPart(directory, images()).addTo(report));
+        all.put("index", (directory, report) -> new IndexPart(directory, chunks).addTo(report));
+        all.put("files", (directory, report) -> new FilesPart(directory, files).addTo(report));
+        all.put("clone", (directory, report) -> new ClonePart(directory, images().get(1), clones).addTo(report));
+        all.put("density", (directory, report) -> new DensityPart(directory, GuestImages.flat(), vms, 10)
+                .addTo(report));
+        all.put("layered", (directory, report) -> new DensityPart(directory, GuestImages.layered(), vms, 10)
+                .addTo(report));
+        all.put("mixed", (directory, report) -> new DensityPart(directory, GuestImages.mixed(cache(), bases), vms, 20)
                 .addTo(report));
         all.put("dedup", SameWritesPart::run);
-        all.put("guest-io", (folder, report) -> new GuestIoPart(folder, rounds).addTo(report));
+        all.put("guest-io", (directory, report) -> new GuestIoPart(directory, rounds).addTo(report));
         all.put("scale", ScalePart::run);
-        all.put("pull", (folder, report) -> new PullPart(folder, rounds)
+        all.put("pull", (directory, report) -> new PullPart(directory, rounds)
                 .addTo(report, new BenchImages(cache()).minbase()));
-        all.put("backup", (folder, report) -> new BackupPart(folder, images(), rounds).addTo(report));
-        all.put("cold-bucket", (folder, report) -> new ColdBucketPart(folder, images().get(1)).addTo(report));
+        all.put("backup", (directory, report) -> new BackupPart(directory, images(), rounds).addTo(report));
+        all.put("cold-bucket", (directory, report) -> new ColdBucketPart(directory, images().get(1)).addTo(report));
         all.put("tools", this::compareTools);
-        all.put("encrypted-import", (folder, report) -> new StoreRounds(images(), folder, System.err)
+        all.put("encrypted-import", (directory, report) -> new StoreRounds(images(), directory, System.err)
                 .run(List.of(new ResidentTool(true), ShellTool.borg("borg zstd,3, encrypted", "repokey")), rounds)
                 .addTo(report));
-        all.put("encrypted-io", (folder, report) -> new GuestIoPart(folder, rounds).addEncryptedTo(report, from));
-        all.put("encrypted-layer", (folder, report) -> new EncryptedLayerPart(folder, rounds).addTo(report));
+        all.put("encrypted-io", (directory, report) -> new GuestIoPart(directory, rounds).addEncryptedTo(report, from));
+        all.put("encrypted-layer", (directory, report) -> new EncryptedLayerPart(directory, rounds).addTo(report));
         return all;
     }
 
@@ -180,21 +182,21 @@ public final class StoreCommand implements Callable<Integer>, Need.Declared {
         for (String name : names) {
             try (Teardown teardown = new Teardown()) {
                 // Use a real disk, as users would, not tmpfs.
-                Path folder = Files.createTempDirectory(Files.createDirectories(BuildCache.folder()), "bench-");
-                teardown.add(() -> LocalCluster.deleteTree(folder));
-                all.get(name).run(folder, report);
+                Path directory = Files.createTempDirectory(Files.createDirectories(BuildCache.directory()), "bench-");
+                teardown.add(() -> LocalCluster.deleteTree(directory));
+                all.get(name).run(directory, report);
             }
         }
         report.write(Report.home());
         return 0;
     }
 
-    private void compareTools(Path folder, Report report) throws IOException {
-        new StoreRounds(images(), folder, System.err).run(wanted(), rounds).addTo(report);
+    private void compareTools(Path directory, Report report) throws IOException {
+        new StoreRounds(images(), directory, System.err).run(wanted(), rounds).addTo(report);
     }
 
     private static Path cache() {
-        return BuildCache.folder().resolve("bench-store");
+        return BuildCache.directory().resolve("bench-store");
     }
 
     /** Returns the Debian images, and builds them on first use. */

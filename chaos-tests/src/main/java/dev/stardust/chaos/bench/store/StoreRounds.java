@@ -1,7 +1,7 @@
 package dev.stardust.chaos.bench.store;
 
 import dev.stardust.chaos.External;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.nio.file.Files;
@@ -14,12 +14,12 @@ final class StoreRounds {
     private static final int TIMEOUT_S = 600;
 
     private final List<Path> images;
-    private final Path folder;
+    private final Path directory;
     private final PrintStream progress;
 
-    StoreRounds(List<Path> images, Path folder, PrintStream progress) {
+    StoreRounds(List<Path> images, Path directory, PrintStream progress) {
         this.images = images;
-        this.folder = folder;
+        this.directory = directory;
         this.progress = progress;
     }
 
@@ -47,7 +47,7 @@ final class StoreRounds {
     }
 
     private StoreFigures.Round round(StoreTool tool, int round) throws IOException {
-        Path work = Files.createDirectory(folder.resolve(tool.name().replaceAll("[^A-Za-z0-9]", "") + round));
+        Path work = Files.createDirectory(directory.resolve(tool.name().replaceAll("[^A-Za-z0-9]", "") + round));
         Files.createDirectory(work.resolve("home"));
         Path repository = work.resolve("repository");
         tool.create(repository);

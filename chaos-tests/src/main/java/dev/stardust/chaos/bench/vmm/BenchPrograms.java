@@ -13,16 +13,16 @@ public final class BenchPrograms {
     private BenchPrograms() {}
 
     /** Compiles {@code benchmarks/NAME/NAME.c}. */
-    public static Path program(String name, Path folder, String... more) {
-        return build(name, ".c", folder.resolve(name), List.of(more));
+    public static Path program(String name, Path directory, String... more) {
+        return build(name, ".c", directory.resolve(name), List.of(more));
     }
 
     /** Builds the minimal guest in {@code benchmarks/hello}. */
-    static Path hello(Path folder) {
+    static Path hello(Path directory) {
         return build(
                 "hello",
                 ".S",
-                folder.resolve("hello.elf"),
+                directory.resolve("hello.elf"),
                 List.of(
                         "-nostdlib",
                         "-static",

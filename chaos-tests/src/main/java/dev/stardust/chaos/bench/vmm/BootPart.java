@@ -37,10 +37,10 @@ final class BootPart {
     }
 
     void measure(Path parent, Report report) throws IOException {
-        Path folder = Files.createDirectory(parent.resolve("boot"));
-        Path program = BenchPrograms.program(BootBench.PROGRAM, folder, "-static");
+        Path directory = Files.createDirectory(parent.resolve("boot"));
+        Path program = BenchPrograms.program(BootBench.PROGRAM, directory, "-static");
         try (LabBench bench =
-                new LabBench("bench-boot", Files.createDirectory(folder.resolve("lab")), List.of(program))) {
+                new LabBench("bench-boot", Files.createDirectory(directory.resolve("lab")), List.of(program))) {
             report.add("## Boot of Linux");
             report.add(METHOD + " Guests ran in " + bench.place() + ".");
             report.add(table(Boots.parse(bench.run())));

@@ -46,16 +46,16 @@ final class IoPart {
     }
 
     void measure(Path parent, Report report) throws IOException {
-        Path folder = Files.createDirectory(parent.resolve("io"));
-        Path tools = GuestTools.folder(folder.resolve(IoBench.TOOLS), Map.of("fio", "fio", "iperf3", "iperf3"));
-        Path image = GuestTools.image(tools, folder.resolve(IoBench.TOOLS_IMAGE));
-        Path qemu = GuestTools.folder(folder.resolve(IoBench.QEMU), Map.of(Microvm.PROGRAM, "qemu-system-x86"));
+        Path directory = Files.createDirectory(parent.resolve("io"));
+        Path tools = GuestTools.directory(directory.resolve(IoBench.TOOLS), Map.of("fio", "fio", "iperf3", "iperf3"));
+        Path image = GuestTools.image(tools, directory.resolve(IoBench.TOOLS_IMAGE));
+        Path qemu = GuestTools.directory(directory.resolve(IoBench.QEMU), Map.of(Microvm.PROGRAM, "qemu-system-x86"));
         Path firmware = Files.createDirectory(qemu.resolve(IoBench.FIRMWARE));
         for (Map.Entry<String, String> file : FIRMWARE.entrySet()) {
             Files.copy(Path.of(file.getValue(), file.getKey()), firmware.resolve(file.getKey()));
         }
-        try (LabBench bench =
-                new LabBench("bench-io", Files.createDirectory(folder.resolve("lab")), List.of(tools, image, qemu))) {
+        try (LabBench bench = new LabBench(
+                "bench-io", Files.createDirectory(directory.resolve("lab")), List.of(tools, image, qemu))) {
             report.add("## Disk and network");
             report.add(METHOD + " Guests ran in " + bench.place() + ".");
             String notes = bench.run();

@@ -6,12 +6,12 @@ import dev.stardust.chaos.bench.Microvm;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.ops.apiclient.ApiClient;
-import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
-import dev.stardust.ops.demo.ProcessTable.Found;
-import dev.stardust.vm.start.TestGuestFile;
+import dev.stardust.ops.cli.context.Jobs;
+import dev.stardust.ops.cli.demo.GuestLog;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.ProcessTable.Found;
+import dev.stardust.vm.machine.TestGuestFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -51,11 +51,11 @@ final class MemoryPart {
     }
 
     void measure(Path parent, Report report, Teardown teardown) throws IOException {
-        Path folder = Files.createDirectory(parent.resolve("memory"));
+        Path directory = Files.createDirectory(parent.resolve("memory"));
         Map<String, MemoryUse> results = new LinkedHashMap<>();
-        results.put("Stardust", ours(folder, teardown));
-        Guest guest = new Guest("the test guest", TestGuestFile.extract(folder), ARGS);
-        Path cvmm = BenchPrograms.program("cvmm", folder, "-lpthread");
+        results.put("Stardust", ours(directory, teardown));
+        Guest guest = new Guest("the test guest", TestGuestFile.extract(directory), ARGS);
+        Path cvmm = BenchPrograms.program("cvmm", directory, "-lpthread");
         List<String> inC = List.of(
                 cvmm.toString(),
                 "-m",
@@ -63,15 +63,15 @@ final class MemoryPart {
                 "-a",
                 ARGS,
                 guest.kernel().toString());
-        results.put("C VMM", peers("cvmm", inC, folder));
-        results.put("QEMU microvm", peers("qemu", ProcessStarter.qemu(guest, MEMORY_MIB, Microvm.tscKhz()), folder));
+        results.put("C VMM", peers("cvmm", inC, directory));
+        results.put("QEMU microvm", peers("qemu", ProcessStarter.qemu(guest, MEMORY_MIB, Microvm.tscKhz()), directory));
         report.add("## Memory");
         report.add(METHOD);
         report.add(table(results));
     }
 
-    private MemoryUse ours(Path folder, Teardown teardown) throws IOException {
-        LocalCluster cluster = OneNode.start(folder.resolve("n"), teardown);
+    private MemoryUse ours(Path directory, Teardown teardown) throws IOException {
+        LocalCluster cluster = OneNode.start(directory.resolve("n"), teardown);
         Member node = cluster.members().get(0);
         settle();
         long before = MemoryUse.availableNowKib();
@@ -106,14 +106,14 @@ final class MemoryPart {
         return use;
     }
 
-    private static MemoryUse peers(String name, List<String> command, Path folder) throws IOException {
+    private static MemoryUse peers(String name, List<String> command, Path directory) throws IOException {
         settle();
         long before = MemoryUse.availableNowKib();
         List<Process> processes = new ArrayList<>();
         List<Path> logs = new ArrayList<>();
         try (Teardown teardown = new Teardown()) {
             for (int i = 0; i < PEER_VMS; i++) {
-                Path log = folder.resolve(name + "-" + i + ".log");
+                Path log = directory.resolve(name + "-" + i + ".log");
                 Process process = new ProcessBuilder(command)
                         .redirectInput(Path.of("/dev/null").toFile())
                         .redirectOutput(log.toFile())

@@ -1,7 +1,7 @@
 package dev.stardust.chaos.bench.vmm;
 
 import dev.stardust.chaos.Teardown;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -13,8 +13,8 @@ final class OneNode {
     private OneNode() {}
 
     /** Starts the cluster in a new directory, and registers it with the teardown. */
-    static LocalCluster start(Path folder, Teardown teardown) throws IOException {
-        LocalCluster cluster = teardown.add(new LocalCluster(Files.createDirectories(folder)));
+    static LocalCluster start(Path directory, Teardown teardown) throws IOException {
+        LocalCluster cluster = teardown.add(new LocalCluster(Files.createDirectories(directory)));
         cluster.add(1, LocalCluster.freePortBase(1));
         cluster.form(START_TIMEOUT_MS);
         return cluster;

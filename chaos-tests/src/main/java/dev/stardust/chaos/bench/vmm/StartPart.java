@@ -3,7 +3,7 @@ package dev.stardust.chaos.bench.vmm;
 import dev.stardust.chaos.Teardown;
 import dev.stardust.chaos.bench.Microvm;
 import dev.stardust.chaos.report.Report;
-import dev.stardust.vm.start.TestGuestFile;
+import dev.stardust.vm.machine.TestGuestFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -19,18 +19,18 @@ final class StartPart {
     }
 
     void measure(Path parent, Report report, Teardown teardown) throws IOException {
-        Path folder = Files.createDirectory(parent.resolve("start"));
-        Path stopwatch = BenchPrograms.program("firstline", folder);
-        Starter cvmm = ProcessStarter.cvmm(stopwatch, BenchPrograms.program("cvmm", folder, "-lpthread"));
+        Path directory = Files.createDirectory(parent.resolve("start"));
+        Path stopwatch = BenchPrograms.program("firstline", directory);
+        Starter cvmm = ProcessStarter.cvmm(stopwatch, BenchPrograms.program("cvmm", directory, "-lpthread"));
         Starter qemu = ProcessStarter.qemu(stopwatch, Microvm.tscKhz());
-        WorkerStarter worker = teardown.add(new WorkerStarter(folder.resolve("w")));
-        Starter node = new NodeStarter(OneNode.start(folder.resolve("n"), teardown));
+        WorkerStarter worker = teardown.add(new WorkerStarter(directory.resolve("w")));
+        Starter node = new NodeStarter(OneNode.start(directory.resolve("n"), teardown));
         StartBench bench = new StartBench(List.of(worker, node, cvmm, qemu), System.out);
         report.add("## Start");
         report.add(StartReport.METHOD);
         List<Guest> guests = List.of(
-                new Guest("a guest that writes two bytes (`benchmarks/hello`)", BenchPrograms.hello(folder), ""),
-                new Guest("the test guest", TestGuestFile.extract(folder), "rate_mibs=0"));
+                new Guest("a guest that writes two bytes (`benchmarks/hello`)", BenchPrograms.hello(directory), ""),
+                new Guest("the test guest", TestGuestFile.extract(directory), "rate_mibs=0"));
         for (Guest guest : guests) {
             Map<String, StartBench.Figures> results = bench.run(guest, rounds);
             report.add("Start of " + guest.name() + ":");

@@ -8,7 +8,7 @@ import dev.stardust.chaos.bench.Microvm;
 import dev.stardust.chaos.report.GuestRunner;
 import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -93,19 +93,19 @@ public final class VmmCommand implements Callable<Integer>, Need.Declared {
             report.add("Start time and memory were not measured: they need KVM, which cannot run guests on this host.");
         }
         try (Teardown teardown = new Teardown()) {
-            Path folder = Files.createTempDirectory("sdv-");
-            teardown.add(() -> LocalCluster.deleteTree(folder));
+            Path directory = Files.createTempDirectory("sdv-");
+            teardown.add(() -> LocalCluster.deleteTree(directory));
             if (wanted.contains(Part.START)) {
-                new StartPart(rounds).measure(folder, report, teardown);
+                new StartPart(rounds).measure(directory, report, teardown);
             }
             if (wanted.contains(Part.MEMORY)) {
-                new MemoryPart(vms).measure(folder, report, teardown);
+                new MemoryPart(vms).measure(directory, report, teardown);
             }
             if (wanted.contains(Part.BOOT)) {
-                new BootPart().measure(folder, report);
+                new BootPart().measure(directory, report);
             }
             if (wanted.contains(Part.IO)) {
-                new IoPart().measure(folder, report);
+                new IoPart().measure(directory, report);
             }
             if (wanted.contains(Part.QUEUES)) {
                 new QueuesPart().measure(report);

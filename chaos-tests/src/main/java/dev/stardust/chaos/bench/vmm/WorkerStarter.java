@@ -3,15 +3,15 @@ package dev.stardust.chaos.bench.vmm;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.External;
 import dev.stardust.cluster.background.Background;
-import dev.stardust.ops.launch.Installation;
+import dev.stardust.ops.setup.launch.Installation;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
-import dev.stardust.vm.worker.CreateMachine;
-import dev.stardust.vm.worker.MachineInfo;
-import dev.stardust.vm.worker.RemoteMachine;
-import dev.stardust.vm.worker.WorkerSettings;
-import dev.stardust.vm.worker.Workers;
-import dev.stardust.vm.worker.WorkersListener;
+import dev.stardust.vm.worker.client.RemoteMachine;
+import dev.stardust.vm.worker.client.WorkerSettings;
+import dev.stardust.vm.worker.client.Workers;
+import dev.stardust.vm.worker.client.WorkersListener;
+import dev.stardust.vm.worker.protocol.CreateMachine;
+import dev.stardust.vm.worker.protocol.MachineInfo;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.io.UncheckedIOException;
@@ -85,10 +85,10 @@ final class WorkerStarter implements Starter, AutoCloseable {
     @Override
     public double firstLineUs(Guest guest) throws IOException {
         String name = "bench-" + ++starts;
-        Path folder = Files.createDirectory(vms.resolve(name));
-        Path kernel = folder.resolve("kernel");
+        Path directory = Files.createDirectory(vms.resolve(name));
+        Path kernel = directory.resolve("kernel");
         Files.copy(guest.kernel(), kernel, StandardCopyOption.REPLACE_EXISTING);
-        Path serial = folder.resolve("serial.log");
+        Path serial = directory.resolve("serial.log");
         External.run(TOOL_TIMEOUT_S, List.of("mkfifo", serial.toString()));
         CreateMachine create = CreateMachine.builder()
                 .vm(name)

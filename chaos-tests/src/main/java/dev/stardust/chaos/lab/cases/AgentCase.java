@@ -14,15 +14,15 @@ import dev.stardust.hypervisor.machine.MachineState;
 import dev.stardust.hypervisor.ratelimit.RateLimit;
 import dev.stardust.hypervisor.virtio.rng.RngDevice;
 import dev.stardust.hypervisor.virtio.vsock.VsockDevice;
-import dev.stardust.vm.agent.GuestAgent;
-import dev.stardust.vm.catalog.ImageLinux;
-import dev.stardust.vm.catalog.ResolvedSpec;
 import dev.stardust.vm.guest.AgentConnector;
+import dev.stardust.vm.guest.agent.GuestAgent;
+import dev.stardust.vm.machine.KernelCommandLine;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.DiskLimit;
 import dev.stardust.vm.spec.Hypervisor;
-import dev.stardust.vm.start.KernelCommandLine;
+import dev.stardust.vm.state.ImageLinux;
+import dev.stardust.vm.state.ResolvedSpec;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -51,7 +51,7 @@ final class AgentCase implements LinuxCase {
     @Override
     public void run(LabContext lab) throws IOException {
         long start = System.nanoTime();
-        KvmSupport support = KvmSupport.find(lab.folder());
+        KvmSupport support = KvmSupport.find(lab.directory());
         lab.note("KVM probed in " + sinceMs(start) + " ms");
         LabContext.check(
                 support.usable() && support.linux(),
@@ -72,7 +72,7 @@ final class AgentCase implements LinuxCase {
         first.resume();
         try (GuestAgent agent = connect(lab, first, threads)) {
             lab.note("ready after " + sinceMs(start) + " ms");
-            AgentCheck work = new AgentCheck(agent, lab.folder(), threads);
+            AgentCheck work = new AgentCheck(agent, lab.directory(), threads);
             work.commands();
             work.workload();
             work.copies();
@@ -94,7 +94,7 @@ final class AgentCase implements LinuxCase {
         long start = System.nanoTime();
         try (GuestAgent agent = connect(lab, second, threads)) {
             lab.note("restored, agent responds after " + sinceMs(start) + " ms");
-            new AgentCheck(agent, lab.folder(), threads).afterRestore();
+            new AgentCheck(agent, lab.directory(), threads).afterRestore();
             LabGuest.await(second.machine().pressPowerButton());
             end(second);
         }
@@ -128,7 +128,7 @@ final class AgentCase implements LinuxCase {
      */
     private static LabGuest build(LabContext lab, String name, BootSpec boot, MemoryDisk disk) throws IOException {
         MachineSpec spec = LinuxGuest.empty(lab, name).withDisks(List.of(new MachineSpec.Disk("disk-0", false)));
-        Path socket = Files.createDirectory(lab.folder().resolve(name)).resolve(AgentConnector.VSOCK);
+        Path socket = Files.createDirectory(lab.directory().resolve(name)).resolve(AgentConnector.VSOCK);
         return lab.build(
                 boot == null ? spec : spec.withBoot(boot),
                 List.of(
@@ -143,7 +143,7 @@ final class AgentCase implements LinuxCase {
         String name = guest.machine().name();
         guest.awaitThat("the agent of machine " + name, () -> {
             try {
-                agent[0] = LabGuest.await(AgentConnector.connect(lab.folder().resolve(name), name, threads));
+                agent[0] = LabGuest.await(AgentConnector.connect(lab.directory().resolve(name), name, threads));
                 return true;
             } catch (IllegalStateException notYet) {
                 return false;

@@ -2,12 +2,12 @@ package dev.stardust.chaos.lab.cases;
 
 import dev.stardust.chaos.lab.LabContext;
 import dev.stardust.chaos.lab.LabGuest;
-import dev.stardust.vm.agent.Execution;
-import dev.stardust.vm.agent.ExitStatus;
-import dev.stardust.vm.agent.GuestAgent;
-import dev.stardust.vm.agent.GuestCommand;
-import dev.stardust.vm.agent.OutputListener;
-import dev.stardust.vm.agent.WorkloadStatus;
+import dev.stardust.vm.guest.agent.Execution;
+import dev.stardust.vm.guest.agent.ExitStatus;
+import dev.stardust.vm.guest.agent.GuestAgent;
+import dev.stardust.vm.guest.agent.GuestCommand;
+import dev.stardust.vm.guest.agent.OutputListener;
+import dev.stardust.vm.guest.agent.WorkloadStatus;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -29,12 +29,12 @@ final class AgentCheck {
     private static final long TOLERANCE_S = 30;
 
     private final GuestAgent agent;
-    private final Path folder;
+    private final Path directory;
     private final ExecutorService threads;
 
-    AgentCheck(GuestAgent agent, Path folder, ExecutorService threads) {
+    AgentCheck(GuestAgent agent, Path directory, ExecutorService threads) {
         this.agent = agent;
-        this.folder = folder;
+        this.directory = directory;
         this.threads = threads;
     }
 
@@ -81,10 +81,10 @@ final class AgentCheck {
     void copies() throws IOException {
         byte[] bytes = new byte[FILE_BYTES];
         new Random(11).nextBytes(bytes);
-        Path sent = Files.write(folder.resolve("sent"), bytes);
+        Path sent = Files.write(directory.resolve("sent"), bytes);
         LabGuest.await(agent.upload(sent, "/many/file", threads));
         expect(Integer.toString(FILE_BYTES) + "\n", 0, run("busybox", "stat", "-c", "%s", "/many/file"));
-        Path back = folder.resolve("back");
+        Path back = directory.resolve("back");
         LabGuest.await(agent.download("/many/file", back, threads));
         LabContext.check(
                 Arrays.equals(bytes, Files.readAllBytes(back)),

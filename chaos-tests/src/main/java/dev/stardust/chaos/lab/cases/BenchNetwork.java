@@ -23,7 +23,7 @@ record BenchNetwork(String tap, Process server) implements AutoCloseable {
                 tap,
                 new ProcessBuilder(iperf)
                         .redirectErrorStream(true)
-                        .redirectOutput(lab.folder().resolve("iperf3.log").toFile())
+                        .redirectOutput(lab.directory().resolve("iperf3.log").toFile())
                         .start());
     }
 

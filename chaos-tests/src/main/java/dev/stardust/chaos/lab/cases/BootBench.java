@@ -88,8 +88,8 @@ public final class BootBench implements LinuxCase {
     }
 
     private static String inC(LabContext lab, boolean shared) throws IOException, InterruptedException {
-        Path output = lab.folder().resolve("linuxvmm.out");
-        Path serial = lab.folder().resolve("linuxvmm.serial");
+        Path output = lab.directory().resolve("linuxvmm.out");
+        Path serial = lab.directory().resolve("linuxvmm.serial");
         List<String> command =
                 new ArrayList<>(List.of(lab.files().discs().resolve(PROGRAM).toString(), "-u", LinuxGuest.UP));
         command.addAll(List.of("-m", Integer.toString(LinuxGuest.MEMORY_MIB), "-a", lab.commandLine()));

@@ -51,8 +51,8 @@ final class ConsolesCase implements LinuxCase {
 
     @Override
     public void run(LabContext lab) throws IOException, InterruptedException {
-        Path console = lab.folder().resolve("console.sock");
-        Path terminal = lab.folder().resolve("terminal.sock");
+        Path console = lab.directory().resolve("console.sock");
+        Path terminal = lab.directory().resolve("terminal.sock");
         LabGuest guest =
                 lab.start(LinuxGuest.spec(lab, "linux").withConsole(console), List.of(DevicePart.console(terminal)));
         try (SocketChannel serial = SocketChannel.open(UnixDomainSocketAddress.of(console));

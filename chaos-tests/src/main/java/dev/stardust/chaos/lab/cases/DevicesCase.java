@@ -21,7 +21,7 @@ final class DevicesCase implements LinuxCase {
                 + RngCheck.COMMANDS
                 + CdCheck.COMMANDS
                 + VsockCheck.COMMANDS
-                + FolderCheck.COMMANDS
+                + DirectoryCheck.COMMANDS
                 + BalloonCheck.COMMANDS;
     }
 
@@ -29,8 +29,8 @@ final class DevicesCase implements LinuxCase {
     public void run(LabContext lab) throws IOException {
         DisksCheck disks = new DisksCheck();
         try (VsockCheck vsock = new VsockCheck(lab);
-                FolderCheck folder = new FolderCheck(lab)) {
-            List<DeviceCheck> works = List.of(new RngCheck(), new CdCheck(), vsock, folder, new BalloonCheck(lab));
+                DirectoryCheck directory = new DirectoryCheck(lab)) {
+            List<DeviceCheck> works = List.of(new RngCheck(), new CdCheck(), vsock, directory, new BalloonCheck(lab));
             List<DevicePart> parts = works.stream().map(DeviceCheck::part).toList();
             LabGuest guest =
                     lab.start(LinuxGuest.spec(lab, "linux").withDisks(DisksCheck.specs()), parts, disks.disks());

@@ -16,8 +16,8 @@ import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.chunk.volume.MachineDisk;
 import dev.stardust.chunk.volume.OverlaySealer;
 import dev.stardust.hypervisor.machine.MachineSpec;
-import dev.stardust.vm.disk.DiskOpener;
-import dev.stardust.vm.disk.VolumeBlockBackend;
+import dev.stardust.vm.worker.disk.DiskOpener;
+import dev.stardust.vm.worker.disk.VolumeBlockBackend;
 import java.io.IOException;
 import java.lang.ref.Reference;
 import java.nio.file.Files;
@@ -50,10 +50,10 @@ final class DiscardCase implements LinuxCase {
 
     @Override
     public void run(LabContext lab) throws IOException {
-        Path folder = Files.createDirectories(lab.folder().resolve("discard"));
-        DiskLayers files = DiskLayers.of(folder.resolve("extents"), folder.resolve("delta"));
-        try (ChunkStore store = ChunkStore.open(folder.resolve("segments"));
-                DiskOpener opener = new DiskOpener(store.folder())) {
+        Path directory = Files.createDirectories(lab.directory().resolve("discard"));
+        DiskLayers files = DiskLayers.of(directory.resolve("extents"), directory.resolve("delta"));
+        try (ChunkStore store = ChunkStore.open(directory.resolve("segments"));
+                DiskOpener opener = new DiskOpener(store.directory())) {
             map(files.extents(), Manifest.builder(16L * MIB).build(), store);
             VolumeBlockBackend backend = opener.open(files.extents(), files.delta(), false);
             MachineDisk disk = (MachineDisk) backend.volume();

@@ -5,11 +5,11 @@ import dev.stardust.hypervisor.machine.DevicePart;
 import dev.stardust.hypervisor.virtio.net.NetDevice;
 import dev.stardust.hypervisor.virtio.net.NetSettings;
 import dev.stardust.hypervisor.virtio.net.TapBackend;
-import dev.stardust.vm.network.GuestNic;
 import dev.stardust.vm.network.HostNetwork;
-import dev.stardust.vm.network.LinkLocal;
 import dev.stardust.vm.network.NetworkSettings;
 import dev.stardust.vm.network.ProcessRunner;
+import dev.stardust.vm.spec.network.GuestNic;
+import dev.stardust.vm.spec.network.LinkLocal;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HexFormat;
@@ -31,7 +31,7 @@ final class GuestNetwork {
         HostNetwork network = new HostNetwork(
                 new NetworkSettings(
                         node,
-                        lab.folder().resolve("network.json"),
+                        lab.directory().resolve("network.json"),
                         Path.of("/run/stardust-" + NAT_BRIDGE),
                         null,
                         NAT_BRIDGE,

@@ -103,7 +103,7 @@ final class HotplugCase implements LinuxCase {
                 rescan
                 echo "reused by $(cat /sys/block/vd?/serial)"
                 """
-                + FolderCheck.COMMANDS
+                + DirectoryCheck.COMMANDS
                 + """
                 release /sys/bus/virtio/drivers/virtiofs/virtio*
                 echo "errors: $(dmesg | grep -E 'ACPI.*(Error|Warning)|WARNING: CPU|Firmware Bug.*APIC' | head -1)."
@@ -198,10 +198,10 @@ final class HotplugCase implements LinuxCase {
         Hotplug<DevicePart> hotplug = guest.machine().hotplug();
         hotplug.requestMemory(1, ADDED_MIB);
         hotplug.addDisk(NET_SLOT, new MachineSpec.Disk("other", true), new MemoryDisk((int) MIB));
-        try (FolderCheck folder = new FolderCheck(lab)) {
-            hotplug.addDevice(3, folder.part());
+        try (DirectoryCheck directory = new DirectoryCheck(lab)) {
+            hotplug.addDevice(3, directory.part());
             guest.awaitLine("reused by other");
-            folder.check(guest);
+            directory.check(guest);
             check(hotplug.remove("folder", TIMEOUT), "the guest did not release the host directory");
         }
         guest.awaitThat("memory that is plugged again", () -> hotplug.pluggedMib(1) == ADDED_MIB);

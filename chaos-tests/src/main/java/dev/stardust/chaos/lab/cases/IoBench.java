@@ -13,8 +13,8 @@ import dev.stardust.hypervisor.machine.MachineSpec;
 import dev.stardust.hypervisor.virtio.net.NetDevice;
 import dev.stardust.hypervisor.virtio.net.NetSettings;
 import dev.stardust.hypervisor.virtio.net.TapBackend;
-import dev.stardust.vm.disk.DiskOpener;
-import dev.stardust.vm.disk.VolumeBlockBackend;
+import dev.stardust.vm.worker.disk.DiskOpener;
+import dev.stardust.vm.worker.disk.VolumeBlockBackend;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
@@ -106,9 +106,9 @@ public final class IoBench implements LinuxCase {
 
     @Override
     public void run(LabContext lab) throws IOException, InterruptedException {
-        Path segments = lab.folder().resolve("segments");
-        Path extents = lab.folder().resolve("bench.extents");
-        Path empty = lab.folder().resolve("empty");
+        Path segments = lab.directory().resolve("segments");
+        Path extents = lab.directory().resolve("bench.extents");
+        Path empty = lab.directory().resolve("empty");
         makeEmpty(empty);
         try (ChunkStore store = ChunkStore.open(segments)) {
             ImportResult image = new ImageImporter(store).importImage(empty, (done, of) -> {});
@@ -121,7 +121,7 @@ public final class IoBench implements LinuxCase {
                 Path serial = lab.serialLog(name + "-" + i);
                 try (BenchNetwork network = BenchNetwork.make(lab, "benchtap" + i)) {
                     if (name.equals("stardust")) {
-                        Path delta = lab.folder().resolve("bench.delta");
+                        Path delta = lab.directory().resolve("bench.delta");
                         Files.deleteIfExists(delta);
                         ours(lab, name + "-" + i, network.tap(), opener.open(extents, delta, false), tools);
                         Files.deleteIfExists(delta);
@@ -161,7 +161,7 @@ public final class IoBench implements LinuxCase {
     }
 
     private static void qemu(LabContext lab, Path serial, String tap) throws IOException, InterruptedException {
-        Path disk = lab.folder().resolve("bench.raw");
+        Path disk = lab.directory().resolve("bench.raw");
         makeEmpty(disk);
         Path tools = lab.files().discs().resolve(TOOLS_IMAGE);
         List<String> devices = new ArrayList<>(List.of("-object", "iothread,id=io"));

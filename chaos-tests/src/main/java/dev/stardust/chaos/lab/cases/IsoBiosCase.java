@@ -57,7 +57,7 @@ record IsoBiosCase(String name, CdLoader loader, boolean typed) implements Linux
     }
 
     private static void typeTwo(LabContext lab) throws IOException {
-        Path socket = lab.folder().resolve("console.sock");
+        Path socket = lab.directory().resolve("console.sock");
         LabGuest two = build(lab, "two", socket);
         try (BiosScreen screen = BiosScreen.attach(socket)) {
             two.resume();

@@ -52,7 +52,9 @@ record IsoFastCase(String name, CdLoader loader, List<String> started) implement
 
     private static void boot(LabContext lab, IsoImage image, IsoBootConfig config, String entry) throws IOException {
         IsoBootConfig.Extracted files = config.extract(
-                image, config.choose(entry), Files.createDirectory(lab.folder().resolve(entry)));
+                image,
+                config.choose(entry),
+                Files.createDirectory(lab.directory().resolve(entry)));
         BootSpec boot = new BootSpec(files.kernel(), files.initrd(), files.commandLine(), Protocol.LINUX);
         LabGuest guest = lab.start(LinuxGuest.empty(lab, entry + "-guest").withBoot(boot), CdGuest.drive(lab));
         CdGuest.check(lab, guest, entry);

@@ -7,8 +7,8 @@ import dev.stardust.chaos.lab.LinuxCase;
 import dev.stardust.chaos.lab.LogLines;
 import dev.stardust.chaos.net.Network;
 import dev.stardust.ops.resource.Vms;
-import dev.stardust.vm.disk.DiskOpener;
-import dev.stardust.vm.disk.VolumeBlockBackend;
+import dev.stardust.vm.worker.disk.DiskOpener;
+import dev.stardust.vm.worker.disk.VolumeBlockBackend;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -103,10 +103,10 @@ final class LiveMigrationCase implements LinuxCase {
     public void run(LabContext lab) throws Exception {
         try (Network network = Network.create("labmig", SUBNET)) {
             String md5;
-            Path two = lab.folder().resolve(NodePair.TWO);
-            try (NodePair nodes = NodePair.start(lab.folder())) {
+            Path two = lab.directory().resolve(NodePair.TWO);
+            try (NodePair nodes = NodePair.start(lab.directory())) {
                 lab.note("two nodes up");
-                nodes.importImage("disk", image(lab.folder()));
+                nodes.importImage("disk", image(lab.directory()));
                 nodes.run(vm(lab, network));
                 md5 = move(lab, nodes, new BridgePorts(network.bridge()));
             }
@@ -119,8 +119,8 @@ final class LiveMigrationCase implements LinuxCase {
     /** Migrates and checks the guest, and returns the MD5 of the disk that the guest prints last. */
     private static String move(LabContext lab, NodePair nodes, BridgePorts ports)
             throws IOException, InterruptedException {
-        LogLines before = lab.follow(nodes.vmFolder(NodePair.ONE, VM).resolve("serial.log"));
-        LogLines after = lab.follow(nodes.vmFolder(NodePair.TWO, VM).resolve("serial.log"));
+        LogLines before = lab.follow(nodes.vmDirectory(NodePair.ONE, VM).resolve("serial.log"));
+        LogLines after = lab.follow(nodes.vmDirectory(NodePair.TWO, VM).resolve("serial.log"));
         long offsetS = offsetS(before.await("beat " + BEATS + " "));
         Set<String> oldTaps = ports.taps();
         Vms.Migration told = nodes.migrate(VM, NodePair.TWO);
@@ -197,11 +197,11 @@ final class LiveMigrationCase implements LinuxCase {
         return vm;
     }
 
-    private static Path image(Path folder) throws IOException {
+    private static Path image(Path directory) throws IOException {
         byte[] content = new byte[IMAGE_BYTES];
         new Random(1).nextBytes(content);
         ByteBuffer disk = ByteBuffer.allocate(DISK_BYTES).put(DISK_BYTES - IMAGE_BYTES, content);
-        return Files.write(folder.resolve("disk.raw"), disk.array());
+        return Files.write(directory.resolve("disk.raw"), disk.array());
     }
 
     /** How far the guest's timestamp in the line is ahead of the host's current time. */

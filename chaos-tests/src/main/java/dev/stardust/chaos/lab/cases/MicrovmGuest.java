@@ -37,9 +37,10 @@ final class MicrovmGuest implements AutoCloseable {
      * @param devices QEMU's device arguments
      */
     static MicrovmGuest start(LabContext lab, Path serial, List<String> devices) throws IOException {
-        Path folder = lab.files().discs().resolve(QEMU);
-        List<String> all = GuestTools.command(folder, "qemu-system-x86_64");
-        all.addAll(List.of("-L", folder.resolve(FIRMWARE).toString(), "-M", "microvm,acpi=on,rtc=off,pit=off,pic=off"));
+        Path directory = lab.files().discs().resolve(QEMU);
+        List<String> all = GuestTools.command(directory, "qemu-system-x86_64");
+        all.addAll(
+                List.of("-L", directory.resolve(FIRMWARE).toString(), "-M", "microvm,acpi=on,rtc=off,pit=off,pic=off"));
         all.addAll(List.of("-accel", "kvm", "-cpu", "host", "-m", Integer.toString(LinuxGuest.MEMORY_MIB)));
         all.addAll(List.of("-nodefaults", "-display", "none", "-no-reboot", "-no-user-config"));
         all.addAll(List.of("-global", "virtio-mmio.force-legacy=false"));
@@ -47,7 +48,7 @@ final class MicrovmGuest implements AutoCloseable {
         all.addAll(List.of("-kernel", lab.files().bzImage().toString(), "-append", lab.commandLine()));
         all.addAll(List.of("-initrd", lab.files().initramfs().toString()));
         all.addAll(devices);
-        Path output = lab.folder().resolve("qemu.out");
+        Path output = lab.directory().resolve("qemu.out");
         Process process = new ProcessBuilder(all)
                 .redirectErrorStream(true)
                 .redirectOutput(output.toFile())

@@ -4,11 +4,11 @@ import dev.stardust.chaos.lab.LabContext;
 import dev.stardust.chaos.lab.LabGuest;
 import dev.stardust.chaos.lab.LinuxCase;
 import dev.stardust.chaos.net.Network;
-import dev.stardust.vm.network.GuestNic;
 import dev.stardust.vm.network.HostNetwork;
-import dev.stardust.vm.network.NicSpec;
-import dev.stardust.vm.network.PortForward;
 import dev.stardust.vm.network.ProcessRunner;
+import dev.stardust.vm.spec.network.GuestNic;
+import dev.stardust.vm.spec.network.NicSpec;
+import dev.stardust.vm.spec.network.PortForward;
 import java.time.Duration;
 import java.util.List;
 

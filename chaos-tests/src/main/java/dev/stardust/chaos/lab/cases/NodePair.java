@@ -36,21 +36,21 @@ final class NodePair implements AutoCloseable {
 
     private static final int TRIES = 15;
 
-    private final Path folder;
+    private final Path directory;
     private final EmbeddedNode one;
     private final EmbeddedNode two;
 
-    private NodePair(Path folder, EmbeddedNode one, EmbeddedNode two) {
-        this.folder = folder;
+    private NodePair(Path directory, EmbeddedNode one, EmbeddedNode two) {
+        this.directory = directory;
         this.one = one;
         this.two = two;
     }
 
     /** Starts both nodes and forms the cluster. */
-    static NodePair start(Path folder) throws IOException, InterruptedException {
-        EmbeddedNode one = node(folder, ONE, PORT_BASE_ONE);
-        EmbeddedNode two = node(folder, TWO, PORT_BASE_TWO);
-        NodePair pair = new NodePair(folder, one, two);
+    static NodePair start(Path directory) throws IOException, InterruptedException {
+        EmbeddedNode one = node(directory, ONE, PORT_BASE_ONE);
+        EmbeddedNode two = node(directory, TWO, PORT_BASE_TWO);
+        NodePair pair = new NodePair(directory, one, two);
         try {
             await(one.ask(Nodes.INIT, null));
             await(two.join(one));
@@ -61,10 +61,10 @@ final class NodePair implements AutoCloseable {
         }
     }
 
-    static EmbeddedNode node(Path folder, String name, int portBase) throws IOException {
+    static EmbeddedNode node(Path directory, String name, int portBase) throws IOException {
         return EmbeddedNode.start(
                 "--data",
-                folder.resolve(name).toString(),
+                directory.resolve(name).toString(),
                 "--name",
                 name,
                 // Creating keys and TLS sessions is slow on emulated CPUs, and other tests cover it.
@@ -115,8 +115,8 @@ final class NodePair implements AutoCloseable {
     }
 
     /** The VM's directory on a node. */
-    Path vmFolder(String node, String vm) {
-        return folder.resolve(node).resolve("vms").resolve(vm);
+    Path vmDirectory(String node, String vm) {
+        return directory.resolve(node).resolve("vms").resolve(vm);
     }
 
     static <T> T await(CompletionStage<T> stage) throws IOException, InterruptedException {

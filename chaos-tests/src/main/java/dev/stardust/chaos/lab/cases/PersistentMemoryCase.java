@@ -7,7 +7,7 @@ import dev.stardust.hypervisor.boot.BootSpec;
 import dev.stardust.hypervisor.machine.KvmMachine;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.MemoryBlock;
-import dev.stardust.vm.persistence.PersistentDevice;
+import dev.stardust.vm.memory.persistent.PersistentDevice;
 import dev.stardust.vm.spec.PersistentMemory;
 
 /** Linux finds the persistent device, and its writes reach the memory block and the block's dirty log. */

@@ -8,8 +8,8 @@ import dev.stardust.chunk.manifest.ImportResult;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.volume.ExtentMap;
 import dev.stardust.hypervisor.machine.MachineSpec;
-import dev.stardust.vm.disk.DiskOpener;
-import dev.stardust.vm.disk.VolumeBlockBackend;
+import dev.stardust.vm.worker.disk.DiskOpener;
+import dev.stardust.vm.worker.disk.VolumeBlockBackend;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -45,8 +45,8 @@ final class RootCase implements LinuxCase {
 
     @Override
     public void run(LabContext lab) throws IOException {
-        Path segments = lab.folder().resolve("segments");
-        Path extents = lab.folder().resolve("root.extents");
+        Path segments = lab.directory().resolve("segments");
+        Path extents = lab.directory().resolve("root.extents");
         try (ChunkStore store = ChunkStore.open(segments)) {
             ImportResult image =
                     new ImageImporter(store).importImage(lab.files().root(), (done, of) -> {});
@@ -54,7 +54,7 @@ final class RootCase implements LinuxCase {
             lab.note(image.storedBytes() / 1024 + " of " + image.sizeBytes() / 1024 + " KiB stored");
         }
         try (DiskOpener opener = new DiskOpener(segments)) {
-            VolumeBlockBackend disk = opener.open(extents, lab.folder().resolve("root.delta"), false);
+            VolumeBlockBackend disk = opener.open(extents, lab.directory().resolve("root.delta"), false);
             LabGuest guest = lab.start(
                     LinuxGuest.spec(lab, "linux").withDisks(List.of(new MachineSpec.Disk("root", false))), disk);
             LabContext.check(

@@ -9,7 +9,7 @@ import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Snapshots;
 import dev.stardust.ops.resource.Vms;
-import dev.stardust.vm.catalog.Kind;
+import dev.stardust.vm.state.Kind;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Arrays;
@@ -58,12 +58,12 @@ final class SavedBootCase implements LinuxCase {
 
     @Override
     public void run(LabContext lab) throws Exception {
-        try (EmbeddedNode node = NodePair.node(lab.folder(), NodePair.ONE, NodePair.PORT_BASE_ONE)) {
+        try (EmbeddedNode node = NodePair.node(lab.directory(), NodePair.ONE, NodePair.PORT_BASE_ONE)) {
             NodePair.await(node.ask(Nodes.INIT, null));
             importImage(lab, node);
             NodePair.await(node.ask(Vms.RUN, vm("first")));
             String[] first = awaitIdentity(lab, "first");
-            while (node.catalog().now().all(Kind.BOOTS).size() < 2) {
+            while (node.stateCache().now().all(Kind.BOOTS).size() < 2) {
                 Thread.sleep(LOOK_MS); // The case's timeout ends this loop.
             }
             NodePair.await(node.ask(Vms.RUN, vm("second")));
@@ -121,7 +121,7 @@ final class SavedBootCase implements LinuxCase {
     }
 
     private static String[] awaitIdentity(LabContext lab, String vm) throws IOException, InterruptedException {
-        return lab.follow(lab.folder()
+        return lab.follow(lab.directory()
                         .resolve(NodePair.ONE)
                         .resolve("vms")
                         .resolve(vm)

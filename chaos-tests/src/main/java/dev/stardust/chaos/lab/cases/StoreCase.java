@@ -35,7 +35,7 @@ public final class StoreCase implements LinuxCase {
 
     @Override
     public void run(LabContext lab) throws IOException, InterruptedException {
-        Path disk = Files.createDirectory(lab.folder().resolve("disk"));
+        Path disk = Files.createDirectory(lab.directory().resolve("disk"));
         External.run(
                 TIMEOUT_S, List.of("mount", "-t", "ext4", lab.files().result().toString(), disk.toString()));
         StoreLoad.run(disk.resolve("store"), synced ? FileOpener.REAL : UnsyncedFile.OPENER, System.out);

@@ -22,7 +22,7 @@ final class TestGuestCase implements LinuxCase {
 
     @Override
     public void run(LabContext lab) throws IOException {
-        Path elf = lab.folder().resolve("guest.elf");
+        Path elf = lab.directory().resolve("guest.elf");
         try (InputStream in = TestGuestCase.class.getResourceAsStream(ELF)) {
             Files.copy(in, elf);
         }

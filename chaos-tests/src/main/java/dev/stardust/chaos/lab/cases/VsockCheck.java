@@ -33,7 +33,7 @@ final class VsockCheck implements DeviceCheck {
     private final ServerSocketChannel server;
 
     VsockCheck(LabContext lab) throws IOException {
-        socket = lab.folder().resolve("vsock.sock");
+        socket = lab.directory().resolve("vsock.sock");
         server = ServerSocketChannel.open(StandardProtocolFamily.UNIX);
         server.bind(UnixDomainSocketAddress.of(socket + "_5000"));
     }

@@ -1,6 +1,6 @@
 package dev.stardust.chaos.simulation.mirror;
 
-import dev.stardust.vm.catalog.MirrorEntry;
+import dev.stardust.vm.state.MirrorEntry;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;

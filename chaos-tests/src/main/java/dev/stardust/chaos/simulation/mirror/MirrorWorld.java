@@ -1,8 +1,8 @@
 package dev.stardust.chaos.simulation.mirror;
 
-import dev.stardust.vm.catalog.MirrorEntry;
-import dev.stardust.vm.catalog.MirrorEntry.Copy;
-import dev.stardust.vm.mirror.core.CopyRecord;
+import dev.stardust.vm.state.MirrorEntry;
+import dev.stardust.vm.state.MirrorEntry.Copy;
+import dev.stardust.vm.storage.mirror.core.CopyRecord;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashSet;

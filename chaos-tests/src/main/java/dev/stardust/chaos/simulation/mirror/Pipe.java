@@ -1,7 +1,7 @@
 package dev.stardust.chaos.simulation.mirror;
 
-import dev.stardust.vm.mirror.MirrorMessage;
-import dev.stardust.vm.mirror.MirrorSource;
+import dev.stardust.vm.worker.mirror.MirrorMessage;
+import dev.stardust.vm.worker.mirror.MirrorSource;
 import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.function.BooleanSupplier;

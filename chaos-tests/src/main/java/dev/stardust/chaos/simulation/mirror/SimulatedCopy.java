@@ -1,9 +1,9 @@
 package dev.stardust.chaos.simulation.mirror;
 
 import dev.stardust.chunk.store.DiskFullException;
-import dev.stardust.vm.mirror.MirrorDisk;
-import dev.stardust.vm.mirror.RegionLayout;
-import dev.stardust.vm.mirror.core.CopyRecord;
+import dev.stardust.vm.storage.mirror.core.CopyRecord;
+import dev.stardust.vm.worker.mirror.MirrorDisk;
+import dev.stardust.vm.worker.mirror.RegionLayout;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;

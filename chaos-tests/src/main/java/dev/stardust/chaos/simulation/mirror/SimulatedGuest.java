@@ -1,6 +1,6 @@
 package dev.stardust.chaos.simulation.mirror;
 
-import dev.stardust.vm.mirror.MirrorSource;
+import dev.stardust.vm.worker.mirror.MirrorSource;
 import java.io.IOException;
 import java.util.stream.LongStream;
 

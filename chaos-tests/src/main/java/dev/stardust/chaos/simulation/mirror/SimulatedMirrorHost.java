@@ -1,15 +1,15 @@
 package dev.stardust.chaos.simulation.mirror;
 
-import dev.stardust.vm.catalog.MirrorEntry;
-import dev.stardust.vm.catalog.MirrorEntry.Copy;
-import dev.stardust.vm.mirror.MirrorMessage;
-import dev.stardust.vm.mirror.MirrorMessage.Flush;
-import dev.stardust.vm.mirror.MirrorMessage.Hello;
-import dev.stardust.vm.mirror.MirrorMessage.Synced;
-import dev.stardust.vm.mirror.core.CopyDuty;
-import dev.stardust.vm.mirror.core.CopyPlan;
-import dev.stardust.vm.mirror.core.CopyRecord;
-import dev.stardust.vm.mirror.core.MirrorStandby;
+import dev.stardust.vm.state.MirrorEntry;
+import dev.stardust.vm.state.MirrorEntry.Copy;
+import dev.stardust.vm.storage.mirror.core.CopyDuty;
+import dev.stardust.vm.storage.mirror.core.CopyPlan;
+import dev.stardust.vm.storage.mirror.core.CopyRecord;
+import dev.stardust.vm.storage.mirror.core.MirrorStandby;
+import dev.stardust.vm.worker.mirror.MirrorMessage;
+import dev.stardust.vm.worker.mirror.MirrorMessage.Flush;
+import dev.stardust.vm.worker.mirror.MirrorMessage.Hello;
+import dev.stardust.vm.worker.mirror.MirrorMessage.Synced;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.ArrayList;
@@ -204,12 +204,12 @@ final class SimulatedMirrorHost {
             if (!world.reachesLeader(name) || world.state().era() != view.era()) {
                 return;
             }
-            CopyDuty.Fate fate = CopyDuty.fate(Optional.of(current), view.era(), copy.record);
-            if (fate != CopyDuty.Fate.KEEP) {
+            CopyDuty.Outcome status = CopyDuty.status(Optional.of(current), view.era(), copy.record);
+            if (status != CopyDuty.Outcome.KEEP) {
                 release(copy);
                 copies.remove(copy);
                 lostCopy = true;
-                if (fate == CopyDuty.Fate.DELETE || world.flaw == MirrorFlaw.DISCARDED_FORK) {
+                if (status == CopyDuty.Outcome.DELETE || world.flaw == MirrorFlaw.DISCARDED_FORK) {
                     world.deleted(copy);
                 }
             }

@@ -1,14 +1,14 @@
 package dev.stardust.chaos.simulation.mirror;
 
-import dev.stardust.vm.catalog.MirrorEntry;
-import dev.stardust.vm.catalog.MirrorEntry.Copy;
-import dev.stardust.vm.mirror.MirrorMessage;
-import dev.stardust.vm.mirror.MirrorMessage.Failed;
-import dev.stardust.vm.mirror.MirrorMessage.Opened;
-import dev.stardust.vm.mirror.MirrorMessage.Regions;
-import dev.stardust.vm.mirror.MirrorSource;
-import dev.stardust.vm.mirror.core.MirrorPrimary;
-import dev.stardust.vm.mirror.core.ScrubResult;
+import dev.stardust.vm.state.MirrorEntry;
+import dev.stardust.vm.state.MirrorEntry.Copy;
+import dev.stardust.vm.storage.mirror.core.MirrorPrimary;
+import dev.stardust.vm.storage.mirror.core.ScrubResult;
+import dev.stardust.vm.worker.mirror.MirrorMessage;
+import dev.stardust.vm.worker.mirror.MirrorMessage.Failed;
+import dev.stardust.vm.worker.mirror.MirrorMessage.Opened;
+import dev.stardust.vm.worker.mirror.MirrorMessage.Regions;
+import dev.stardust.vm.worker.mirror.MirrorSource;
 import java.io.IOException;
 import java.util.BitSet;
 import java.util.LinkedHashMap;

@@ -1,6 +1,6 @@
 package dev.stardust.chaos.simulation.mirror;
 
-import dev.stardust.vm.mirror.MirrorMessage;
+import dev.stardust.vm.worker.mirror.MirrorMessage;
 import java.util.List;
 import java.util.function.Consumer;
 

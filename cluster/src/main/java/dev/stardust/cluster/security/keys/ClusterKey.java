@@ -1,6 +1,6 @@
 package dev.stardust.cluster.security.keys;
 
-import dev.stardust.cluster.registry.StateCipher;
+import dev.stardust.cluster.kv.StateCipher;
 import dev.stardust.cluster.security.cipher.AesGcm;
 import java.io.IOException;
 import java.nio.ByteBuffer;

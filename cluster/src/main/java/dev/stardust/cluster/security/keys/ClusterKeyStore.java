@@ -1,8 +1,8 @@
 package dev.stardust.cluster.security.keys;
 
+import dev.stardust.cluster.kv.Change;
+import dev.stardust.cluster.kv.KvStore;
 import dev.stardust.cluster.membership.HostDirectory;
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.cluster.registry.Registry;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.cluster.security.KeyWrapper;
 import java.io.IOException;
@@ -28,12 +28,12 @@ public final class ClusterKeyStore implements KeyWrapper, AutoCloseable {
     /** The limit of each wait for other hosts. */
     private static final long WAIT_MS = 3_000;
 
-    private final Registry registry;
+    private final KvStore kvStore;
     private final String self;
     private final KeyFile file;
     private final Supplier<Set<String>> hosts;
     private final KeyDistributor distributor;
-    private final Registry.Watch watch;
+    private final KvStore.Watch watch;
 
     /** The id of the key for whose distribution this process has already waited, or null. */
     private volatile String distributed;
@@ -45,22 +45,22 @@ public final class ClusterKeyStore implements KeyWrapper, AutoCloseable {
      * @param file the key file, whose name must be specific to the cluster
      * @param hosts returns the ids of the live hosts that run a key store, including this host
      */
-    public ClusterKeyStore(Registry registry, String self, Path file, Supplier<Set<String>> hosts) {
-        this(registry, self, new KeyFile(file), hosts);
+    public ClusterKeyStore(KvStore kvStore, String self, Path file, Supplier<Set<String>> hosts) {
+        this(kvStore, self, new KeyFile(file), hosts);
     }
 
     /** Starts the key store of a host that may have a master key. */
-    public ClusterKeyStore(Registry registry, String self, HostKeys keys, Supplier<Set<String>> hosts) {
-        this(registry, self, keys.file, hosts);
+    public ClusterKeyStore(KvStore kvStore, String self, HostKeys keys, Supplier<Set<String>> hosts) {
+        this(kvStore, self, keys.file, hosts);
     }
 
-    private ClusterKeyStore(Registry registry, String self, KeyFile file, Supplier<Set<String>> hosts) {
-        this.registry = registry;
+    private ClusterKeyStore(KvStore kvStore, String self, KeyFile file, Supplier<Set<String>> hosts) {
+        this.kvStore = kvStore;
         this.self = self;
         this.file = file;
         this.hosts = hosts;
-        distributor = new KeyDistributor(registry, self, this.file, hosts);
-        watch = registry.watch(events -> {
+        distributor = new KeyDistributor(kvStore, self, this.file, hosts);
+        watch = kvStore.watch(events -> {
             if (events.stream()
                     .anyMatch(event -> event.concerns(KeyEntries.ID) || event.concerns(HostDirectory.ALIVE))) {
                 distributor.wake();
@@ -71,7 +71,7 @@ public final class ClusterKeyStore implements KeyWrapper, AutoCloseable {
 
     @Override
     public String wrap(byte[] key, String context) throws IOException {
-        Optional<String> known = KeyEntries.id(registry.now());
+        Optional<String> known = KeyEntries.id(kvStore.now());
         String id = known.isPresent() ? known.get() : create();
         ClusterKey clusterKey = obtain(id);
         if (!id.equals(distributed)) {
@@ -85,8 +85,8 @@ public final class ClusterKeyStore implements KeyWrapper, AutoCloseable {
     public byte[] unwrap(String wrapped, String context) throws IOException {
         String id = ClusterKey.idOf(wrapped);
         if (file.read(id).isEmpty()
-                && !KeyEntries.id(registry.now()).equals(Optional.of(id))
-                && !KeyEntries.id(await(registry.current())).equals(Optional.of(id))) {
+                && !KeyEntries.id(kvStore.now()).equals(Optional.of(id))
+                && !KeyEntries.id(await(kvStore.current())).equals(Optional.of(id))) {
             throw new IOException(
                     "cannot decrypt a stored key: it needs the cluster key " + id
                             + ", which was reset or belongs to another cluster. Use the VM or snapshot on a cluster that has that key, or remove it if the key is lost");
@@ -102,7 +102,7 @@ public final class ClusterKeyStore implements KeyWrapper, AutoCloseable {
     /** Makes a recovery key the cluster key. Fails if the cluster has another key. */
     public void adopt(byte[] recoveryKey) throws IOException {
         ClusterKey key = HostKeys.parse(recoveryKey);
-        if (KeyEntries.id(await(registry.current())).isEmpty() && file.read().isEmpty()) {
+        if (KeyEntries.id(await(kvStore.current())).isEmpty() && file.read().isEmpty()) {
             file.write(key);
         }
         String id = create();
@@ -114,12 +114,12 @@ public final class ClusterKeyStore implements KeyWrapper, AutoCloseable {
 
     /** Returns the id of the cluster key. A proposal is on disk before it is recorded, so a crash cannot lose the key. */
     private String create() throws IOException {
-        Optional<String> existing = KeyEntries.id(await(registry.current()));
+        Optional<String> existing = KeyEntries.id(await(kvStore.current()));
         if (existing.isPresent()) {
             return existing.get();
         }
         String proposal = file.readOrGenerate().id();
-        return await(registry.change("creating the cluster key", state -> KeyEntries.id(state)
+        return await(kvStore.change("creating the cluster key", state -> KeyEntries.id(state)
                 .map(winner -> new Change<>(List.of(), List.of(), winner))
                 .orElseGet(() -> new Change<>(
                         List.of(state.unchanged(KeyEntries.ID)),
@@ -153,7 +153,7 @@ public final class ClusterKeyStore implements KeyWrapper, AutoCloseable {
 
     /** Returns the other live hosts that have the key, or those that lack it. */
     private Set<String> others(boolean withKey) {
-        Set<String> holders = KeyEntries.holders(registry.now());
+        Set<String> holders = KeyEntries.holders(kvStore.now());
         Set<String> others = new TreeSet<>(hosts.get());
         others.removeIf(host -> host.equals(self) || holders.contains(host) != withKey);
         return others;

@@ -1,7 +1,7 @@
 package dev.stardust.cluster.security.keys;
 
 import dev.stardust.cluster.file.AtomicWrite;
-import dev.stardust.cluster.registry.StateCipher;
+import dev.stardust.cluster.kv.StateCipher;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;

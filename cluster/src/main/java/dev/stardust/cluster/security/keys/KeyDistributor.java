@@ -2,10 +2,10 @@ package dev.stardust.cluster.security.keys;
 
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
+import dev.stardust.cluster.kv.KvState;
+import dev.stardust.cluster.kv.KvStore;
+import dev.stardust.cluster.kv.Txn;
 import dev.stardust.cluster.protocol.Causes;
-import dev.stardust.cluster.registry.Registry;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.cluster.registry.Txn;
 import dev.stardust.cluster.security.KeyEnvelope;
 import java.io.IOException;
 import java.util.List;
@@ -27,7 +27,7 @@ final class KeyDistributor implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(KeyDistributor.class);
     private static final long POLL_MS = 2_000;
 
-    private final Registry registry;
+    private final KvStore kvStore;
     private final String self;
     private final KeyFile file;
     private final Supplier<Set<String>> hosts;
@@ -39,8 +39,8 @@ final class KeyDistributor implements AutoCloseable {
     /** The private half of this host's open request, or null. */
     private KeyEnvelope envelope;
 
-    KeyDistributor(Registry registry, String self, KeyFile file, Supplier<Set<String>> hosts) {
-        this.registry = registry;
+    KeyDistributor(KvStore kvStore, String self, KeyFile file, Supplier<Set<String>> hosts) {
+        this.kvStore = kvStore;
         this.self = self;
         this.file = file;
         this.hosts = hosts;
@@ -48,7 +48,7 @@ final class KeyDistributor implements AutoCloseable {
 
     /** Schedules a comparison of the key file with the cluster state. Does not block. */
     void wake() {
-        if (KeyEntries.id(registry.now()).isPresent() && queued.compareAndSet(false, true)) {
+        if (KeyEntries.id(kvStore.now()).isPresent() && queued.compareAndSet(false, true)) {
             schedule();
         }
     }
@@ -64,7 +64,7 @@ final class KeyDistributor implements AutoCloseable {
     private void run() {
         queued.set(false);
         try {
-            reconcile(registry.now());
+            reconcile(kvStore.now());
             lastFailure = null;
         } catch (IOException | ExecutionException | RuntimeException e) {
             String failure = Causes.of(e).getClass().getName();
@@ -79,7 +79,7 @@ final class KeyDistributor implements AutoCloseable {
         }
     }
 
-    private void reconcile(RegistryState state) throws IOException, ExecutionException, InterruptedException {
+    private void reconcile(KvState state) throws IOException, ExecutionException, InterruptedException {
         String id = KeyEntries.id(state).orElse(null);
         Set<String> alive = hosts.get();
         if (id == null || !alive.contains(self)) {
@@ -109,7 +109,7 @@ final class KeyDistributor implements AutoCloseable {
         }
     }
 
-    private Optional<ClusterKey> response(RegistryState state) {
+    private Optional<ClusterKey> response(KvState state) {
         Optional<String> sealed = KeyEntries.read(state, KeyEntries.of(self), KeyEntries.SEALED);
         try {
             return envelope == null || sealed.isEmpty()
@@ -121,7 +121,7 @@ final class KeyDistributor implements AutoCloseable {
     }
 
     private void respond(String host, ClusterKey key) throws ExecutionException, InterruptedException {
-        RegistryState state = registry.now();
+        KvState state = kvStore.now();
         Optional<String> offer = KeyEntries.read(state, KeyEntries.of(host), KeyEntries.REQUESTS);
         try {
             if (offer.isPresent()) {
@@ -133,11 +133,10 @@ final class KeyDistributor implements AutoCloseable {
     }
 
     /** Writes a host's entry. A conflict needs no retry, because the conflicting write causes another run. */
-    private void publish(RegistryState state, String host, String text)
-            throws ExecutionException, InterruptedException {
+    private void publish(KvState state, String host, String text) throws ExecutionException, InterruptedException {
         String name = KeyEntries.of(host);
         if (!KeyEntries.read(state, name, "").equals(Optional.of(text))) {
-            registry.commit(new Txn(
+            kvStore.commit(new Txn(
                             UUID.randomUUID().toString(),
                             List.of(state.unchanged(name)),
                             List.of(KeyEntries.put(name, text))))

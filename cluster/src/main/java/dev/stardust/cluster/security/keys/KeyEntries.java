@@ -1,11 +1,11 @@
 package dev.stardust.cluster.security.keys;
 
+import dev.stardust.cluster.kv.Change;
+import dev.stardust.cluster.kv.KvState;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.cluster.kv.StateCipher;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
-import dev.stardust.cluster.registry.Change;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.RegistryState;
-import dev.stardust.cluster.registry.StateCipher;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
@@ -40,12 +40,12 @@ public final class KeyEntries {
     }
 
     /** Returns the id of the cluster key; empty if the cluster has none. */
-    public static Optional<String> id(RegistryState state) {
+    public static Optional<String> id(KvState state) {
         return read(state, ID, "");
     }
 
     /** Returns the hosts, alive or not, that last reported having the cluster key. */
-    public static Set<String> holders(RegistryState state) {
+    public static Set<String> holders(KvState state) {
         Optional<String> id = id(state);
         return state.under(of("")).stream()
                 .filter(entry ->
@@ -60,7 +60,7 @@ public final class KeyEntries {
      *
      * @param names returns the name of the host with a given id
      */
-    public static Change<String> reset(RegistryState state, UnaryOperator<String> names) {
+    public static Change<String> reset(KvState state, UnaryOperator<String> names) {
         if (isEncryptionStarted(state)) {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
@@ -86,7 +86,7 @@ public final class KeyEntries {
     }
 
     /** Returns whether the present cluster key was saved as a recovery key. */
-    public static boolean isExported(RegistryState state) {
+    public static boolean isExported(KvState state) {
         return id(state).isPresent() && read(state, EXPORTED, "").equals(id(state));
     }
 
@@ -94,12 +94,12 @@ public final class KeyEntries {
         return put(EXPORTED, id);
     }
 
-    public static boolean isEncryptionStarted(RegistryState state) {
+    public static boolean isEncryptionStarted(KvState state) {
         return state.get(StateCipher.ENTRY).isPresent();
     }
 
     /** Returns whether all hosts encrypt their new data. */
-    public static boolean isEncryptionOn(RegistryState state) {
+    public static boolean isEncryptionOn(KvState state) {
         return read(state, StateCipher.ENTRY, "on").isPresent();
     }
 
@@ -108,7 +108,7 @@ public final class KeyEntries {
     }
 
     /** Returns the rest of an entry's text, if the text starts with {@code stage}. */
-    static Optional<String> read(RegistryState state, String name, String stage) {
+    static Optional<String> read(KvState state, String name, String stage) {
         return state.get(name)
                 .map(entry -> entry.value().replace("\"", ""))
                 .filter(text -> text.startsWith(stage))

@@ -9,11 +9,11 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertThrowsExactly;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.cluster.kv.FakeKvStore;
+import dev.stardust.cluster.kv.KvException;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.cluster.kv.Txn;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.cluster.registry.FakeRegistry;
-import dev.stardust.cluster.registry.Op;
-import dev.stardust.cluster.registry.RegistryException;
-import dev.stardust.cluster.registry.Txn;
 import dev.stardust.cluster.security.KeyEnvelope;
 import dev.stardust.cluster.security.KeyWrapper.UnavailableException;
 import java.io.IOException;
@@ -42,7 +42,7 @@ class ClusterKeyStoreTest {
     private static final String VERSION_1 = "stardust-cluster-key-1 " + ID + " " + SECRET + "\n";
     private static final String WRAPPED = ID + ":AAAAAAAAAAAAAAAAb5zeu8xLKfKQ47KZY8Wy6wHG3g8b";
 
-    private final FakeRegistry registry = new FakeRegistry();
+    private final FakeKvStore kvStore = new FakeKvStore();
     private final Set<String> alive = ConcurrentHashMap.newKeySet();
     private final Map<String, ClusterKeyStore> stores = new HashMap<>();
 
@@ -75,7 +75,7 @@ class ClusterKeyStoreTest {
 
     private ClusterKeyStore start(String host) {
         alive.add(host);
-        return stores.computeIfAbsent(host, same -> new ClusterKeyStore(registry, host, file(host), () -> alive));
+        return stores.computeIfAbsent(host, same -> new ClusterKeyStore(kvStore, host, file(host), () -> alive));
     }
 
     private void stop(String host) {
@@ -84,13 +84,13 @@ class ClusterKeyStoreTest {
     }
 
     private void commit(Op... ops) {
-        registry.commit(new Txn(UUID.randomUUID().toString(), List.of(), List.of(ops)))
+        kvStore.commit(new Txn(UUID.randomUUID().toString(), List.of(), List.of(ops)))
                 .toCompletableFuture()
                 .join();
     }
 
     private void awaitHolders(String... hosts) throws Exception {
-        eventually("the hosts have the key", () -> KeyEntries.holders(registry.now())
+        eventually("the hosts have the key", () -> KeyEntries.holders(kvStore.now())
                 .equals(Set.of(hosts)));
     }
 
@@ -98,7 +98,7 @@ class ClusterKeyStoreTest {
     void anUnusedStoreWritesNothing() {
         start("a");
         stop("a");
-        assertEquals(0, registry.now().revision());
+        assertEquals(0, kvStore.now().revision());
         assertFalse(Files.exists(file("a").getParent()));
     }
 
@@ -114,7 +114,7 @@ class ClusterKeyStoreTest {
                         "settings/cluster-key=\"ID\"",
                         "settings/cluster-key/a=\"holds ID\"",
                         "settings/cluster-key/b=\"holds ID\""),
-                registry.now().under("").stream()
+                kvStore.now().under("").stream()
                         .map(entry -> entry.key() + "=" + entry.value().replace(ID, "ID"))
                         .toList());
     }
@@ -148,7 +148,7 @@ class ClusterKeyStoreTest {
     @Test
     void aLaterHostGetsTheKeyAndNoTransactionRevealsIt() throws Exception {
         List<Object> log = new CopyOnWriteArrayList<>();
-        registry.watch(log::addAll);
+        kvStore.watch(log::addAll);
         plant("a", VERSION_1);
         start("a").wrap(KEY, "vm-1");
         start("b");
@@ -163,7 +163,7 @@ class ClusterKeyStoreTest {
     void theLoserOfARaceAdoptsTheWinningKey() throws IOException {
         plant("a", VERSION_1);
         start("a");
-        registry.beforeNextCommit(() ->
+        kvStore.beforeNextCommit(() ->
                 commit(KeyEntries.put(KeyEntries.ID, ID), KeyEntries.put(KeyEntries.of("a"), KeyEntries.HOLDS + ID)));
         assertEquals(ID, ClusterKey.idOf(start("b").wrap(KEY, "vm-1")));
         assertEquals(1, fileCount("b"));
@@ -171,8 +171,8 @@ class ClusterKeyStoreTest {
 
     @Test
     void aKeyWhoseCommitAppliesAfterACrashIsOnDisk() throws IOException {
-        registry.beforeNextCommit(() -> {
-            throw new RegistryException("no majority");
+        kvStore.beforeNextCommit(() -> {
+            throw new KvException("no majority");
         });
         assertThrows(UnavailableException.class, () -> start("a").wrap(KEY, "vm-1"));
         stop("a");
@@ -204,7 +204,7 @@ class ClusterKeyStoreTest {
                 .getMessage();
         assertTrue(message.contains(file("a") + " is missing"), message);
         assertThrows(UnavailableException.class, () -> store.unwrap(WRAPPED, "vm-1"));
-        assertEquals(Optional.of(ID), KeyEntries.id(registry.now()));
+        assertEquals(Optional.of(ID), KeyEntries.id(kvStore.now()));
         assertFalse(Files.exists(file("a")));
 
         plant("a", VERSION_1);
@@ -222,10 +222,10 @@ class ClusterKeyStoreTest {
         Files.delete(file("a"));
         assertThrows(UnavailableException.class, () -> start("a").wrap(KEY, "vm-2"));
         awaitHolders("b");
-        assertThrows(ClusterException.class, () -> KeyEntries.reset(registry.now(), host -> host));
+        assertThrows(ClusterException.class, () -> KeyEntries.reset(kvStore.now(), host -> host));
 
         commit(new Op.Delete(KeyEntries.of("b")));
-        registry.change("reset", state -> KeyEntries.reset(state, host -> host))
+        kvStore.change("reset", state -> KeyEntries.reset(state, host -> host))
                 .toCompletableFuture()
                 .join();
         assertArrayEquals(KEY, start("c").unwrap(start("a").wrap(KEY, "vm-2"), "vm-2"));
@@ -244,8 +244,7 @@ class ClusterKeyStoreTest {
                 KeyEntries.put(KeyEntries.of("c"), KeyEntries.SEALED + KeyEnvelope.sealKey(KEY, offer)));
         start("c");
         awaitHolders("a", "c");
-        assertEquals(
-                Optional.of(offer), KeyEntries.read(registry.now(), KeyEntries.of("removed"), KeyEntries.REQUESTS));
+        assertEquals(Optional.of(offer), KeyEntries.read(kvStore.now(), KeyEntries.of("removed"), KeyEntries.REQUESTS));
     }
 
     @Test
@@ -260,7 +259,7 @@ class ClusterKeyStoreTest {
         plant("a", VERSION_1);
         HostKeys keys = new HostKeys(file("a"), directory.resolve("encrypted"));
         keys.useMasterKeys("m".repeat(32));
-        stores.put("a", new ClusterKeyStore(registry, "a", keys, () -> alive));
+        stores.put("a", new ClusterKeyStore(kvStore, "a", keys, () -> alive));
         start("b");
         start("a").export();
         awaitHolders("a", "b");

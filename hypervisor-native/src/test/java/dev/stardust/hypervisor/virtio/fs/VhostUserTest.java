@@ -31,7 +31,7 @@ class VhostUserTest {
     private static final long FEATURES = 0x1_7000_0000L;
 
     @TempDir
-    Path folder;
+    Path directory;
 
     /** A received vhost-user message. */
     private record Message(int request, int flags, ByteBuffer payload) {}
@@ -52,7 +52,7 @@ class VhostUserTest {
         Program(long refusal, int answers) throws IOException {
             this.refusal = refusal;
             this.answers = answers;
-            listener.bind(UnixDomainSocketAddress.of(folder.resolve("sock")));
+            listener.bind(UnixDomainSocketAddress.of(directory.resolve("sock")));
             Thread thread = new Thread(this::run, "vhost-user-program");
             thread.setDaemon(true);
             thread.start();
@@ -130,7 +130,7 @@ class VhostUserTest {
         long high = (long) random.nextInt(8) << 12;
         try (GuestMemory memory = GuestMemory.create(new MemoryLayout(low, high));
                 Program program = new Program(0, 99);
-                VhostUser user = VhostUser.connect(folder.resolve("sock").toString());
+                VhostUser user = VhostUser.connect(directory.resolve("sock").toString());
                 EventFd kick = new EventFd()) {
             program.next(VhostUser.GET_FEATURES);
             program.next(VhostUser.SET_OWNER);
@@ -179,7 +179,7 @@ class VhostUserTest {
                     GuestMemory memory = GuestMemory.create(1 << 18)) {
                 IllegalStateException refused = assertThrows(IllegalStateException.class, () -> {
                     try (VhostUser user =
-                            VhostUser.connect(folder.resolve("sock").toString())) {
+                            VhostUser.connect(directory.resolve("sock").toString())) {
                         user.begin(0, memory);
                     }
                 });
@@ -190,14 +190,14 @@ class VhostUserTest {
                     // The backend also sees the disconnect.
                 }
             }
-            Files.delete(folder.resolve("sock"));
+            Files.delete(directory.resolve("sock"));
         }
     }
 
     @Test
     void whatItDoesNotKnowIsNotAskedOfIt() throws Exception {
         try (Program program = new Program(0, 99);
-                VhostUser user = VhostUser.connect(folder.resolve("sock").toString());
+                VhostUser user = VhostUser.connect(directory.resolve("sock").toString());
                 GuestMemory memory = GuestMemory.create(1 << 18)) {
             program.next(VhostUser.GET_FEATURES);
             assertThrows(IllegalStateException.class, () -> user.begin(1L << 40, memory));

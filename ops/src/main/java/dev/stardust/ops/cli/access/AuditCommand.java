@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.access;
 
 import dev.stardust.ops.apiclient.ApiClient;
-import dev.stardust.ops.cli.CliContext;
+import dev.stardust.ops.cli.context.CliContext;
 import dev.stardust.ops.cli.support.PointInTime;
 import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.cli.support.ResultCommand;

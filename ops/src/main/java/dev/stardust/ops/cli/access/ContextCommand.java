@@ -1,12 +1,12 @@
 package dev.stardust.ops.cli.access;
 
-import dev.stardust.chunk.file.TemporaryDirectory;
-import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.DataFolder;
+import dev.stardust.chunk.store.file.TemporaryDirectory;
+import dev.stardust.ops.cli.context.CliContext;
+import dev.stardust.ops.cli.context.DataDirectory;
 import dev.stardust.ops.cli.support.Contexts;
 import dev.stardust.ops.cli.support.OutputOptions;
 import dev.stardust.ops.cli.support.TextTable;
-import dev.stardust.ops.launch.NodeAddressFile;
+import dev.stardust.ops.setup.launch.NodeAddressFile;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -43,7 +43,9 @@ public final class ContextCommand {
         public Integer call() throws IOException {
             String current = Contexts.current();
             List<Row> rows = new ArrayList<>(List.of(new Row(
-                    Contexts.LOCAL, NodeAddressFile.read(DataFolder.defaultPath()), current.equals(Contexts.LOCAL))));
+                    Contexts.LOCAL,
+                    NodeAddressFile.read(DataDirectory.defaultPath()),
+                    current.equals(Contexts.LOCAL))));
             Contexts.names()
                     .forEach(name -> rows.add(new Row(
                             name, Contexts.read(Contexts.directory(name).resolve("node")), current.equals(name))));

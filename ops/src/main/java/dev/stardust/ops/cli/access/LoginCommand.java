@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.access;
 
-import dev.stardust.chunk.file.TemporaryDirectory;
 import dev.stardust.chunk.http.Proxies;
+import dev.stardust.chunk.store.file.TemporaryDirectory;
 import dev.stardust.cluster.protocol.ErrorDetail;
 import dev.stardust.cluster.security.NamedToken;
 import dev.stardust.cluster.security.Trust;
@@ -9,13 +9,13 @@ import dev.stardust.cluster.text.EncodedText;
 import dev.stardust.cluster.text.TextEncodingException;
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.CliContext;
+import dev.stardust.ops.cli.context.CliContext;
 import dev.stardust.ops.cli.support.Contexts;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.cli.support.Printable;
-import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Tokens;
+import dev.stardust.ops.setup.launch.TokenFile;
 import java.io.Console;
 import java.io.IOException;
 import java.nio.file.Files;

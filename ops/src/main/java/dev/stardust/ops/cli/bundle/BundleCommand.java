@@ -3,15 +3,15 @@ package dev.stardust.ops.cli.bundle;
 import dev.stardust.cluster.text.Sizes;
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.ByteProgress;
-import dev.stardust.ops.cli.DataFolder;
+import dev.stardust.ops.cli.context.ByteProgress;
+import dev.stardust.ops.cli.context.DataDirectory;
 import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.resource.Bundles;
-import dev.stardust.vm.bundle.BundleContents;
-import dev.stardust.vm.bundle.BundleFile;
-import dev.stardust.vm.bundle.PackedVm;
-import dev.stardust.vm.bundle.Signer;
-import dev.stardust.vm.bundle.SigningKey;
+import dev.stardust.vm.snapshot.bundle.BundleContents;
+import dev.stardust.vm.snapshot.bundle.BundleFile;
+import dev.stardust.vm.snapshot.bundle.PackedVm;
+import dev.stardust.vm.snapshot.bundle.Signer;
+import dev.stardust.vm.snapshot.bundle.SigningKey;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
@@ -58,7 +58,7 @@ public final class BundleCommand {
         @Override
         public final Integer call() throws IOException {
             try (BundleFile bundle = BundleRun.open(file)) {
-                Path known = signers == null ? DataFolder.defaultPath().resolve(Signer.TRUSTED) : signers;
+                Path known = signers == null ? DataDirectory.defaultPath().resolve(Signer.TRUSTED) : signers;
                 Signer signer = bundle.signerOf(Signer.read(known));
                 BundleContents contents =
                         bundle.contents(bundle.isEncrypted() ? bundle.key(password.read(bundle.toString())) : null);

@@ -4,17 +4,17 @@ import dev.stardust.chunk.http.HttpAccess;
 import dev.stardust.cluster.security.KeyEnvelope;
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.DataFolder;
-import dev.stardust.ops.cli.Jobs;
+import dev.stardust.ops.cli.context.CliContext;
+import dev.stardust.ops.cli.context.DataDirectory;
+import dev.stardust.ops.cli.context.Jobs;
 import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.cli.support.RunErrors;
 import dev.stardust.ops.cli.support.Upload;
 import dev.stardust.ops.resource.Bundles;
 import dev.stardust.ops.resource.Bundles.Checked;
 import dev.stardust.ops.resource.Deployments.Plan;
-import dev.stardust.vm.bundle.BundleFile;
-import dev.stardust.vm.bundle.BundleKey;
+import dev.stardust.vm.snapshot.bundle.BundleFile;
+import dev.stardust.vm.snapshot.bundle.BundleKey;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.HexFormat;
@@ -195,7 +195,7 @@ public final class BundleRun {
     /** Opens a bundle by the path or URL that the user typed. */
     static BundleFile open(String file) throws IOException {
         return BundleFile.isOnWeb(file)
-                ? BundleFile.open(file, new HttpAccess(CliContext.current().environment(), DataFolder.defaultPath()))
+                ? BundleFile.open(file, new HttpAccess(CliContext.current().environment(), DataDirectory.defaultPath()))
                 : BundleFile.open(CliContext.current().path(file));
     }
 

@@ -1,6 +1,6 @@
 package dev.stardust.ops.cli.bundle;
 
-import dev.stardust.ops.cli.CliContext;
+import dev.stardust.ops.cli.context.CliContext;
 import java.io.IOException;
 import java.nio.file.Path;
 import picocli.CommandLine.Command;

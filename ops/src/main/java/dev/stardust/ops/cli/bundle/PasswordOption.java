@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.bundle;
 
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.Terminal;
+import dev.stardust.ops.cli.context.Terminal;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

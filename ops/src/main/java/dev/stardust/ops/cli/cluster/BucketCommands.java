@@ -1,13 +1,13 @@
 package dev.stardust.ops.cli.cluster;
 
-import dev.stardust.chunk.file.ProcessContext;
 import dev.stardust.chunk.s3.BackupStore;
 import dev.stardust.chunk.s3.BucketUrl;
+import dev.stardust.chunk.store.file.ProcessContext;
 import dev.stardust.cluster.text.Sizes;
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.Jobs;
+import dev.stardust.ops.cli.context.CliContext;
+import dev.stardust.ops.cli.context.Jobs;
 import dev.stardust.ops.cli.support.Interruption;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.cli.support.Printable;

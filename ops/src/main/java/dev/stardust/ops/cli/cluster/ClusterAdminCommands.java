@@ -1,21 +1,21 @@
 package dev.stardust.ops.cli.cluster;
 
-import dev.stardust.chunk.file.SealedJson;
+import dev.stardust.chunk.store.file.SealedJson;
 import dev.stardust.hypervisor.libc.OwnerOnly;
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.cli.Units;
+import dev.stardust.ops.cli.context.CliContext;
+import dev.stardust.ops.cli.context.Jobs;
+import dev.stardust.ops.cli.context.Units;
 import dev.stardust.ops.cli.support.Confirmation;
 import dev.stardust.ops.cli.support.JobMessagePrinter;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.cli.support.ResultCommand;
-import dev.stardust.ops.launch.TokenFile;
 import dev.stardust.ops.resource.Buckets;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Nodes;
-import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.ops.setup.launch.TokenFile;
+import dev.stardust.vm.platform.DataLayout;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.PrintWriter;
@@ -224,17 +224,17 @@ final class ClusterAdminCommands {
                         "cannot write the backup to " + file
                                 + ": it is a directory, or its parent directory does not exist");
             }
-            Path folder = Files.createTempDirectory(whole.getParent(), ".backup-", OwnerOnly.folder());
-            Path made = folder.resolve("backup");
+            Path directory = Files.createTempDirectory(whole.getParent(), ".backup-", OwnerOnly.directory());
+            Path made = directory.resolve("backup");
             // On a signal they are deleted in reverse order.
-            List.of(folder, made, folder.resolve("backup.new"))
+            List.of(directory, made, directory.resolve("backup.new"))
                     .forEach(path -> path.toFile().deleteOnExit());
             try {
                 SealedJson.write(made, Clusters.Backup.KIND, Clusters.Backup.VERSION, backup);
                 TokenFile.replace(whole, Files.readString(made));
             } finally {
                 Files.deleteIfExists(made);
-                Files.delete(folder);
+                Files.delete(directory);
             }
         }
     }

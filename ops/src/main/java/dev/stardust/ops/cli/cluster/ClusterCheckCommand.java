@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.cluster;
 
 import dev.stardust.cluster.text.Sizes;
-import dev.stardust.ops.cli.Jobs;
+import dev.stardust.ops.cli.context.Jobs;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.cli.support.OutputOptions;
 import dev.stardust.ops.cli.support.Printable;

@@ -1,6 +1,6 @@
 package dev.stardust.ops.cli.cluster;
 
-import dev.stardust.ops.cli.CliContext;
+import dev.stardust.ops.cli.context.CliContext;
 import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine.Option;

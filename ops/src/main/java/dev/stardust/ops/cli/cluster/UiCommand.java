@@ -1,10 +1,10 @@
 package dev.stardust.ops.cli.cluster;
 
-import dev.stardust.chunk.file.ProcessUser;
+import dev.stardust.chunk.store.file.ProcessUser;
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.apiclient.SocketOwners;
-import dev.stardust.ops.cli.CliContext;
+import dev.stardust.ops.cli.context.CliContext;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.resource.Dashboard;
 import java.io.IOException;

@@ -3,7 +3,7 @@ package dev.stardust.ops.cli.deploy;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.Jobs;
+import dev.stardust.ops.cli.context.Jobs;
 import dev.stardust.ops.cli.support.DeployedCopies;
 import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.cli.support.Upload;

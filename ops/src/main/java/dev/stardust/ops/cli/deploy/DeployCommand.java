@@ -3,7 +3,7 @@ package dev.stardust.ops.cli.deploy;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.Jobs;
+import dev.stardust.ops.cli.context.Jobs;
 import dev.stardust.ops.cli.support.Interruption;
 import dev.stardust.ops.cli.support.JobMessagePrinter;
 import dev.stardust.ops.cli.support.NodeOptions;

@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.deploy;
 
 import dev.stardust.ops.apiclient.ApiClient;
-import dev.stardust.scheduler.actor.DeployOptions;
+import dev.stardust.scheduler.request.DeployOptions;
 import java.util.ArrayList;
 import java.util.List;
 import picocli.CommandLine.Option;

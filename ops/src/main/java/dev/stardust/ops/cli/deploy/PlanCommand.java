@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.deploy;
 
 import dev.stardust.ops.apiclient.ApiClient;
-import dev.stardust.ops.cli.CliContext;
+import dev.stardust.ops.cli.context.CliContext;
 import dev.stardust.ops.cli.support.ResultCommand;
 import dev.stardust.ops.compose.Preparation;
 import dev.stardust.ops.compose.StorageNotes;

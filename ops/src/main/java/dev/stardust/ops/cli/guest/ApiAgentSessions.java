@@ -6,7 +6,7 @@ import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.cli.terminal.GuestSessions;
 import dev.stardust.ops.cli.terminal.SessionClient;
 import dev.stardust.ops.resource.Guests.Input;
-import dev.stardust.ops.ssh.AgentSessions;
+import dev.stardust.ops.tools.ssh.AgentSessions;
 import dev.stardust.ops.upgrade.OldAgents;
 import java.io.IOException;
 import java.io.OutputStream;

@@ -2,7 +2,7 @@ package dev.stardust.ops.cli.guest;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.apiclient.ApiClient;
-import dev.stardust.ops.cli.Terminal;
+import dev.stardust.ops.cli.context.Terminal;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.cli.terminal.GuestSessions;
 import dev.stardust.ops.cli.terminal.SessionClient;

@@ -1,8 +1,8 @@
 package dev.stardust.ops.cli.guest;
 
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.CallerInput;
-import dev.stardust.ops.cli.CliContext;
+import dev.stardust.ops.cli.context.CallerInput;
+import dev.stardust.ops.cli.context.CliContext;
 import dev.stardust.ops.cli.support.TextFiles;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
@@ -44,7 +44,7 @@ public final class CommandOptions {
             paramLabel = "DIR",
             description = "Set the command's working directory in the guest (default: the image's for run, the user's"
                     + " home directory for exec).")
-    private String folder;
+    private String directory;
 
     @Option(
             names = {"-u", "--user"},
@@ -61,7 +61,7 @@ public final class CommandOptions {
     }
 
     public boolean given() {
-        return interactive || terminal || folder != null || user != null || !variables.isEmpty() || !files.isEmpty();
+        return interactive || terminal || directory != null || user != null || !variables.isEmpty() || !files.isEmpty();
     }
 
     /** Adds these options to an API request. */
@@ -72,8 +72,8 @@ public final class CommandOptions {
         if (!environment.isEmpty()) {
             order.put("env", environment);
         }
-        if (folder != null) {
-            order.put("workdir", folder);
+        if (directory != null) {
+            order.put("workdir", directory);
         }
         if (user != null) {
             order.put("user", user);

@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.guest;
 
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.Terminal;
+import dev.stardust.ops.cli.context.Terminal;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.cli.terminal.ConsoleSession;
 import java.io.IOException;

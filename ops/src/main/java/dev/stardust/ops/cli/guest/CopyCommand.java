@@ -2,17 +2,17 @@ package dev.stardust.ops.cli.guest;
 
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.ByteProgress;
-import dev.stardust.ops.cli.CliContext;
+import dev.stardust.ops.cli.context.ByteProgress;
+import dev.stardust.ops.cli.context.CliContext;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.cli.terminal.SignalTrap;
-import dev.stardust.ops.copy.AgentCommand;
-import dev.stardust.ops.copy.ContentSource;
-import dev.stardust.ops.copy.ContentTarget;
-import dev.stardust.ops.copy.Copy;
-import dev.stardust.ops.copy.LocalAgent;
-import dev.stardust.ops.copy.Source;
-import dev.stardust.ops.copy.Target;
+import dev.stardust.ops.tools.copy.AgentCommand;
+import dev.stardust.ops.tools.copy.ContentSource;
+import dev.stardust.ops.tools.copy.ContentTarget;
+import dev.stardust.ops.tools.copy.Copy;
+import dev.stardust.ops.tools.copy.LocalAgent;
+import dev.stardust.ops.tools.copy.Source;
+import dev.stardust.ops.tools.copy.Target;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -108,7 +108,7 @@ public final class CopyCommand implements Callable<Integer> {
         try (SignalTrap signals = new SignalTrap()) {
             return copy(from, to, signals);
         } catch (GuestProgram.TooOldException e) {
-            new OlderAgentCopy(node.client(), contents).run(from.vm(), from.path(), to.vm(), to.path());
+            new OldAgentCopy(node.client(), contents).run(from.vm(), from.path(), to.vm(), to.path());
             return 0;
         } catch (IOException e) {
             throw new CliException(CliException.REFUSED, e.getMessage());

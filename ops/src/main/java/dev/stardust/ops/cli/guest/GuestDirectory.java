@@ -28,9 +28,9 @@ final class GuestDirectory {
     }
 
     /** Copies the contents of a local directory into the guest directory, which is created if needed. */
-    void upload(Path folder) throws IOException {
+    void upload(Path directory) throws IOException {
         inGuest(List.of("mkdir", "-p", path), null, new ByteArrayOutputStream());
-        try (LocalTar tar = new LocalTar("-C", folder.toString(), "-cf", "-", ".")) {
+        try (LocalTar tar = new LocalTar("-C", directory.toString(), "-cf", "-", ".")) {
             tar.stdin().close();
             inGuest(List.of("tar", "-C", path, "-xf", "-"), tar.stdout(), new ByteArrayOutputStream());
             requireGood(tar);
@@ -38,10 +38,10 @@ final class GuestDirectory {
     }
 
     /** Copies the contents of the guest directory into a local directory, which is created if needed. */
-    void download(Path folder) throws IOException {
-        Files.createDirectories(folder);
+    void download(Path directory) throws IOException {
+        Files.createDirectories(directory);
         try (LocalTar tar = new LocalTar(
-                new ToolSandbox().unpack(folder), "-C", folder.toString(), "--no-same-owner", "-xf", "-")) {
+                new ToolSandbox().unpack(directory), "-C", directory.toString(), "--no-same-owner", "-xf", "-")) {
             try (OutputStream in = tar.stdin()) {
                 inGuest(List.of("tar", "-C", path, "-cf", "-", "."), null, in);
             }

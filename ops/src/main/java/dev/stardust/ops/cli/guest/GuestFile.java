@@ -3,7 +3,7 @@ package dev.stardust.ops.cli.guest;
 import dev.stardust.cluster.file.AtomicWrite;
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.ByteProgress;
+import dev.stardust.ops.cli.context.ByteProgress;
 import dev.stardust.ops.resource.Guests;
 import java.io.IOException;
 import java.io.OutputStream;

@@ -2,8 +2,8 @@ package dev.stardust.ops.cli.guest;
 
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.cli.terminal.SessionClient;
-import dev.stardust.ops.copy.AgentCommand;
-import dev.stardust.ops.copy.Pieces;
+import dev.stardust.ops.tools.copy.AgentCommand;
+import dev.stardust.ops.tools.copy.Pieces;
 import dev.stardust.ops.upgrade.OldAgents;
 import java.io.BufferedInputStream;
 import java.io.ByteArrayOutputStream;

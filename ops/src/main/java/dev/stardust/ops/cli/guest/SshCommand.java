@@ -1,12 +1,12 @@
 package dev.stardust.ops.cli.guest;
 
-import dev.stardust.chunk.file.ProcessContext;
+import dev.stardust.chunk.store.file.ProcessContext;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.CliContext;
+import dev.stardust.ops.cli.context.CliContext;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.cli.terminal.GuestSessions;
 import dev.stardust.ops.cli.terminal.SignalTrap;
-import dev.stardust.ops.ssh.SshProxy;
+import dev.stardust.ops.tools.ssh.SshProxy;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;

@@ -1,17 +1,17 @@
 package dev.stardust.ops.cli.image;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.chunk.file.TemporaryDirectory;
+import dev.stardust.chunk.store.file.TemporaryDirectory;
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.build.BuildCache;
-import dev.stardust.ops.build.BusyboxImage;
-import dev.stardust.ops.build.DebianImage;
 import dev.stardust.ops.cli.access.TokenCommand;
 import dev.stardust.ops.cli.support.Bytes;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.cli.support.OutputOptions;
 import dev.stardust.ops.resource.Images;
+import dev.stardust.ops.tools.build.BuildCache;
+import dev.stardust.ops.tools.build.BusyboxImage;
+import dev.stardust.ops.tools.build.DebianImage;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -40,7 +40,7 @@ public final class ImageBuildCommand {
     private static final String WHOLE_DISK = "/dev/vda";
 
     /** Base class that builds an image locally and imports it. */
-    abstract static class Build implements Callable<Integer> {
+    public abstract static class Build implements Callable<Integer> {
         @Mixin
         private NodeOptions node;
 
@@ -91,7 +91,7 @@ public final class ImageBuildCommand {
         }
 
         public final JsonNode build(ApiClient client, String image) throws IOException {
-            try (TemporaryDirectory work = new TemporaryDirectory(BuildCache.newFolder())) {
+            try (TemporaryDirectory work = new TemporaryDirectory(BuildCache.newDirectory())) {
                 return ImageImport.byNode(client, image, make(work.path()), boot(client));
             }
         }

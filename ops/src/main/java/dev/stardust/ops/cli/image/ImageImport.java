@@ -3,7 +3,7 @@ package dev.stardust.ops.cli.image;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.cluster.text.Sizes;
 import dev.stardust.ops.apiclient.ApiClient;
-import dev.stardust.ops.cli.Jobs;
+import dev.stardust.ops.cli.context.Jobs;
 import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.cli.support.Upload;
 import dev.stardust.ops.resource.Images;

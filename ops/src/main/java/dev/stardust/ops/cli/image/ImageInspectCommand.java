@@ -123,8 +123,8 @@ final class ImageInspectCommand implements Callable<Integer> {
         all.put("volumeId", iso.volumeId());
         all.put("sizeBytes", Files.size(file));
         ArrayNode entries = all.putArray("bootEntries");
-        Optional<BootCatalog> catalog = BootCatalog.read(iso);
-        catalog.map(BootCatalog::entries).orElse(List.of()).forEach(entry -> entries.addObject()
+        Optional<BootCatalog> stateCache = BootCatalog.read(iso);
+        stateCache.map(BootCatalog::entries).orElse(List.of()).forEach(entry -> entries.addObject()
                 .put("bootable", entry.bootable())
                 .put("media", entry.media().toString())
                 .put("platform", entry.platform().toString())

@@ -1,12 +1,12 @@
 package dev.stardust.ops.cli.image;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.chunk.distribution.ImageAddress;
+import dev.stardust.chunk.registry.published.ImageAddress;
 import dev.stardust.cluster.text.Sizes;
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.CliContext;
 import dev.stardust.ops.cli.access.TokenCommand;
+import dev.stardust.ops.cli.context.CliContext;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.cli.support.OutputOptions;
 import dev.stardust.ops.resource.Images.Sought;

@@ -1,11 +1,11 @@
 package dev.stardust.ops.cli.image;
 
-import dev.stardust.chunk.distribution.ImageAddress;
+import dev.stardust.chunk.registry.published.ImageAddress;
 import dev.stardust.cluster.text.Sizes;
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.Jobs;
+import dev.stardust.ops.cli.context.CliContext;
+import dev.stardust.ops.cli.context.Jobs;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.cli.support.OutputOptions;
 import dev.stardust.ops.resource.Images;
@@ -75,7 +75,7 @@ final class ImagePushCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         ApiClient client = node.client();
-        Pushed pushed = target != null && ImageAddress.isLocation(target) ? publish(client) : toRegistry(client);
+        Pushed pushed = target != null && ImageAddress.isLocation(target) ? publish(client) : toKvStore(client);
         output.print(
                 spec.commandLine().getOut(),
                 pushed,
@@ -92,7 +92,7 @@ final class ImagePushCommand implements Callable<Integer> {
         return PublishedImages.push(client, image, target, name == null ? image : name, key);
     }
 
-    private Pushed toRegistry(ApiClient client) {
+    private Pushed toKvStore(ApiClient client) {
         if (name != null || key != null) {
             throw new CliException(
                     CliException.USAGE,

@@ -2,10 +2,10 @@ package dev.stardust.ops.cli.image;
 
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.ByteProgress;
-import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.cli.Terminal;
+import dev.stardust.ops.cli.context.ByteProgress;
+import dev.stardust.ops.cli.context.CliContext;
+import dev.stardust.ops.cli.context.Jobs;
+import dev.stardust.ops.cli.context.Terminal;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.cli.support.OutputFile;
 import dev.stardust.ops.resource.Images;

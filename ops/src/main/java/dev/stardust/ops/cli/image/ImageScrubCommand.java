@@ -48,7 +48,7 @@ final class ImageScrubCommand implements Callable<Integer> {
             paramLabel = "DIR",
             description =
                     "Repair damaged chunks from the chunk store in this directory, which must hold the same data.")
-    private Path mendFrom;
+    private Path repairFrom;
 
     @Spec
     private CommandSpec spec;
@@ -59,7 +59,7 @@ final class ImageScrubCommand implements Callable<Integer> {
             throw new CliException(CliException.USAGE, "--rate-mib must be 0 or more");
         }
         try (LocalStore local = store.open();
-                LocalStore replica = mendFrom == null ? null : StoreOption.openExisting(mendFrom)) {
+                LocalStore replica = repairFrom == null ? null : StoreOption.openExisting(repairFrom)) {
             ScrubResult result = local.scrub((long) rateMib << 20, replica);
             output.print(spec.commandLine().getOut(), ApiClient.JSON.valueToTree(result), out -> show(out, result));
             return result.lost() ? LOST : 0;

@@ -6,7 +6,7 @@ import dev.stardust.chunk.offline.StoreUsage;
 import dev.stardust.chunk.store.SweepReport;
 import dev.stardust.cluster.text.Sizes;
 import dev.stardust.ops.apiclient.ApiClient;
-import dev.stardust.ops.cli.ByteProgress;
+import dev.stardust.ops.cli.context.ByteProgress;
 import dev.stardust.ops.cli.support.OutputOptions;
 import dev.stardust.ops.cli.support.StoreOption;
 import dev.stardust.ops.cli.support.TextTable;

@@ -2,16 +2,16 @@ package dev.stardust.ops.cli.image;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.chunk.chunk.ChunkId;
-import dev.stardust.chunk.distribution.ImageAddress;
-import dev.stardust.chunk.distribution.Repository;
-import dev.stardust.chunk.distribution.Site;
+import dev.stardust.chunk.registry.published.ImageAddress;
+import dev.stardust.chunk.registry.published.Repository;
+import dev.stardust.chunk.registry.published.Site;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.text.Sizes;
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.ByteProgress;
-import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.DataFolder;
+import dev.stardust.ops.cli.context.ByteProgress;
+import dev.stardust.ops.cli.context.CliContext;
+import dev.stardust.ops.cli.context.DataDirectory;
 import dev.stardust.ops.cli.support.OutputOptions;
 import java.io.IOException;
 import java.util.concurrent.Callable;
@@ -55,7 +55,7 @@ final class ImageWarmCommand implements Callable<Integer> {
         ObjectNode result = ApiClient.JSON.createObjectNode();
         try (ByteProgress bar = ByteProgress.of(address.name())) {
             Repository repository = new Repository(
-                    Site.open(address.location(), CliContext.current().environment(), DataFolder.defaultPath()));
+                    Site.open(address.location(), CliContext.current().environment(), DataDirectory.defaultPath()));
             ChunkId manifest = repository.resolve(address).manifest();
             result.put("digest", manifest.hex())
                     .put("blobs", repository.warm(repository.manifest(manifest), bootOnly, bar::to))

@@ -2,11 +2,11 @@ package dev.stardust.ops.cli.image;
 
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.build.CloudKernel;
-import dev.stardust.ops.cli.Jobs;
+import dev.stardust.ops.cli.context.Jobs;
 import dev.stardust.ops.cli.support.Upload;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Images.Kernel;
+import dev.stardust.ops.tools.build.CloudKernel;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

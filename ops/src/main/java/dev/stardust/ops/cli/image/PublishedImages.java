@@ -1,31 +1,31 @@
 package dev.stardust.ops.cli.image;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.chunk.distribution.ImageAddress;
-import dev.stardust.chunk.distribution.ImageChunks;
-import dev.stardust.chunk.distribution.NameFile;
-import dev.stardust.chunk.distribution.Publisher;
-import dev.stardust.chunk.distribution.Repository;
-import dev.stardust.chunk.distribution.Site;
-import dev.stardust.chunk.distribution.WebSite;
-import dev.stardust.chunk.distribution.ZipSite;
 import dev.stardust.chunk.http.HttpAccess;
+import dev.stardust.chunk.registry.published.ImageAddress;
+import dev.stardust.chunk.registry.published.ImageChunks;
+import dev.stardust.chunk.registry.published.NameFile;
+import dev.stardust.chunk.registry.published.Publisher;
+import dev.stardust.chunk.registry.published.Repository;
+import dev.stardust.chunk.registry.published.Site;
+import dev.stardust.chunk.registry.published.WebSite;
+import dev.stardust.chunk.registry.published.ZipSite;
 import dev.stardust.chunk.s3.BucketUrl;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.ByteProgress;
-import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.DataFolder;
-import dev.stardust.ops.cli.Jobs;
+import dev.stardust.ops.cli.context.ByteProgress;
+import dev.stardust.ops.cli.context.CliContext;
+import dev.stardust.ops.cli.context.DataDirectory;
+import dev.stardust.ops.cli.context.Jobs;
 import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.cli.support.Upload;
 import dev.stardust.ops.resource.Bundles;
 import dev.stardust.ops.resource.Distribution;
 import dev.stardust.ops.resource.Images;
-import dev.stardust.vm.bundle.ChunkBatch;
-import dev.stardust.vm.bundle.SigningKey;
-import dev.stardust.vm.image.PublishedImage;
+import dev.stardust.vm.boot.PublishedImage;
+import dev.stardust.vm.snapshot.bundle.ChunkBatch;
+import dev.stardust.vm.snapshot.bundle.SigningKey;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;
@@ -79,7 +79,7 @@ public final class PublishedImages {
 
     private static Site writable(String location) throws IOException {
         Map<String, String> environment = CliContext.current().environment();
-        Path data = DataFolder.defaultPath();
+        Path data = DataDirectory.defaultPath();
         return ImageAddress.isWeb(location)
                 ? new WebSite(location, new HttpAccess(environment, data), environment.get(WebSite.AUTHORIZATION))
                 : Site.open(location, environment, data);

@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.image;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.chunk.file.ProcessContext;
+import dev.stardust.chunk.store.file.ProcessContext;
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.resource.Images.Login;

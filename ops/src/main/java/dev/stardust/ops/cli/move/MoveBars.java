@@ -1,6 +1,6 @@
 package dev.stardust.ops.cli.move;
 
-import dev.stardust.ops.cli.Units;
+import dev.stardust.ops.cli.context.Units;
 import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.resource.Vms;
 import java.io.PrintWriter;

@@ -1,6 +1,6 @@
 package dev.stardust.ops.cli.move;
 
-import dev.stardust.ops.cli.Units;
+import dev.stardust.ops.cli.context.Units;
 import dev.stardust.ops.resource.Vms.Going;
 import java.io.PrintWriter;
 import java.util.function.Consumer;

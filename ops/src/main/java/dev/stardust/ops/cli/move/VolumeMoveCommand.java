@@ -2,9 +2,9 @@ package dev.stardust.ops.cli.move;
 
 import dev.stardust.cluster.text.Sizes;
 import dev.stardust.ops.apiclient.ApiClient;
-import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.cli.Terminal;
+import dev.stardust.ops.cli.context.CliContext;
+import dev.stardust.ops.cli.context.Jobs;
+import dev.stardust.ops.cli.context.Terminal;
 import dev.stardust.ops.cli.support.Interruption;
 import dev.stardust.ops.cli.support.ResultCommand;
 import dev.stardust.ops.resource.Moves;

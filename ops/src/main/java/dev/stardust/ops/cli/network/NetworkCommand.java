@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.network;
 
 import dev.stardust.ops.apiclient.ApiClient;
-import dev.stardust.ops.cli.Units;
+import dev.stardust.ops.cli.context.Units;
 import dev.stardust.ops.cli.support.ResultCommand;
 import dev.stardust.ops.cli.support.TextTable;
 import dev.stardust.ops.resource.Named;

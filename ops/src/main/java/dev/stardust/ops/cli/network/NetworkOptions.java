@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.network;
 
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.vm.network.PublishedPort;
+import dev.stardust.vm.spec.network.PublishedPort;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;

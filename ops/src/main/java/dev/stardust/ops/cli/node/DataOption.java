@@ -1,6 +1,6 @@
 package dev.stardust.ops.cli.node;
 
-import dev.stardust.ops.cli.DataFolder;
+import dev.stardust.ops.cli.context.DataDirectory;
 import dev.stardust.ops.setup.ShellText;
 import java.nio.file.Path;
 import picocli.CommandLine.Option;
@@ -19,7 +19,7 @@ final class DataOption {
     }
 
     Path path() {
-        return data != null ? data : DataFolder.defaultPath();
+        return data != null ? data : DataDirectory.defaultPath();
     }
 
     /** Returns a command, such as {@code stardust up}, for the same data directory. */

@@ -2,7 +2,7 @@ package dev.stardust.ops.cli.node;
 
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.CliContext;
+import dev.stardust.ops.cli.context.CliContext;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.setup.BackgroundNode;

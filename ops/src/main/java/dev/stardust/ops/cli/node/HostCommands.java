@@ -2,7 +2,7 @@ package dev.stardust.ops.cli.node;
 
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.Jobs;
+import dev.stardust.ops.cli.context.Jobs;
 import dev.stardust.ops.cli.support.ResultCommand;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Nodes;

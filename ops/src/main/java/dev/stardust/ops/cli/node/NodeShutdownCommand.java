@@ -2,16 +2,16 @@ package dev.stardust.ops.cli.node;
 
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.ops.apiclient.ApiClient;
-import dev.stardust.ops.cli.DataFolder;
-import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.cli.Units;
+import dev.stardust.ops.cli.context.DataDirectory;
+import dev.stardust.ops.cli.context.Jobs;
+import dev.stardust.ops.cli.context.Units;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.cli.support.ResultCommand;
-import dev.stardust.ops.launch.NodeAddressFile;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.setup.BackgroundNode;
 import dev.stardust.ops.setup.SystemService;
-import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.ops.setup.launch.NodeAddressFile;
+import dev.stardust.vm.platform.DataLayout;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;
@@ -56,7 +56,7 @@ final class NodeShutdownCommand extends ResultCommand<Nodes.Shutdown> {
             return options.client();
         }
         // The settings may have been edited since the node started.
-        Path data = DataFolder.defaultPath();
+        Path data = DataDirectory.defaultPath();
         return new NodeOptions(NodeAddressFile.read(data), tokenFileOf(data)).client();
     }
 

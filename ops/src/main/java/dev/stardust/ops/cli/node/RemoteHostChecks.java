@@ -1,9 +1,9 @@
 package dev.stardust.ops.cli.node;
 
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.launch.ProductVersion;
 import dev.stardust.ops.resource.Checks;
 import dev.stardust.ops.resource.Checks.Finding;
+import dev.stardust.ops.setup.launch.ProductVersion;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Supplier;

@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.root;
 
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.ShortForms;
+import dev.stardust.ops.cli.context.ShortForms;
 import java.util.List;
 import java.util.concurrent.Callable;
 import picocli.CommandLine;

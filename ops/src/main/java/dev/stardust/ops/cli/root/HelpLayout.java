@@ -1,6 +1,6 @@
 package dev.stardust.ops.cli.root;
 
-import dev.stardust.ops.cli.ShortForms;
+import dev.stardust.ops.cli.context.ShortForms;
 import dev.stardust.ops.cli.run.RunCommand;
 import java.util.ArrayList;
 import java.util.Arrays;

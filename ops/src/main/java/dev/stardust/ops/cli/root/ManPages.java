@@ -1,6 +1,6 @@
 package dev.stardust.ops.cli.root;
 
-import dev.stardust.ops.launch.ProductVersion;
+import dev.stardust.ops.setup.launch.ProductVersion;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

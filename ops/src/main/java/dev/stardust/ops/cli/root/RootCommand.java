@@ -1,7 +1,6 @@
 package dev.stardust.ops.cli.root;
 
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.CliContext;
 import dev.stardust.ops.cli.access.AuditCommand;
 import dev.stardust.ops.cli.access.ContextCommand;
 import dev.stardust.ops.cli.access.LoginCommand;
@@ -15,6 +14,8 @@ import dev.stardust.ops.cli.cluster.JobCommand;
 import dev.stardust.ops.cli.cluster.MaintenanceCommands;
 import dev.stardust.ops.cli.cluster.TierCommand;
 import dev.stardust.ops.cli.cluster.UiCommand;
+import dev.stardust.ops.cli.context.CliContext;
+import dev.stardust.ops.cli.demo.DemoCommand;
 import dev.stardust.ops.cli.deploy.ConvertCommand;
 import dev.stardust.ops.cli.deploy.DeployCommand;
 import dev.stardust.ops.cli.deploy.DeploymentCommand;
@@ -62,7 +63,6 @@ import dev.stardust.ops.cli.vm.UpdateCommand;
 import dev.stardust.ops.cli.vm.WaitCommand;
 import dev.stardust.ops.cli.volume.FilesCommand;
 import dev.stardust.ops.cli.volume.VolumeCommand;
-import dev.stardust.ops.demo.DemoCommand;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.charset.Charset;

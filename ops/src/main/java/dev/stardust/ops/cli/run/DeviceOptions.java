@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.run;
 
-import dev.stardust.vm.device.DeviceKinds;
-import dev.stardust.vm.device.DeviceOption;
+import dev.stardust.vm.spec.device.DeviceKinds;
+import dev.stardust.vm.spec.device.DeviceOption;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import picocli.CommandLine.Command;

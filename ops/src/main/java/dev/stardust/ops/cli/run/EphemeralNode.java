@@ -1,24 +1,24 @@
 package dev.stardust.ops.cli.run;
 
-import dev.stardust.chunk.file.TemporaryDirectory;
+import dev.stardust.chunk.store.file.TemporaryDirectory;
 import dev.stardust.cluster.background.ShutdownHook;
 import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.DataFolder;
+import dev.stardust.ops.cli.context.CliContext;
+import dev.stardust.ops.cli.context.DataDirectory;
 import dev.stardust.ops.cli.support.Printable;
 import dev.stardust.ops.cli.support.StoppedStates;
-import dev.stardust.ops.launch.TokenFile;
-import dev.stardust.ops.local.FreePorts;
-import dev.stardust.ops.local.LocalNode;
-import dev.stardust.ops.local.NetworkRemoval;
-import dev.stardust.ops.local.Polling;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Vms;
-import dev.stardust.vm.bundle.Signer;
+import dev.stardust.ops.setup.launch.TokenFile;
+import dev.stardust.ops.setup.local.FreePorts;
+import dev.stardust.ops.setup.local.LocalNode;
+import dev.stardust.ops.setup.local.NetworkRemoval;
+import dev.stardust.ops.setup.local.Polling;
+import dev.stardust.vm.snapshot.bundle.Signer;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.UncheckedIOException;
@@ -89,7 +89,7 @@ final class EphemeralNode {
     }
 
     private void initialize() throws IOException {
-        Path signers = DataFolder.defaultPath().resolve(Signer.TRUSTED);
+        Path signers = DataDirectory.defaultPath().resolve(Signer.TRUSTED);
         if (Files.exists(signers)) {
             Files.copy(signers, Files.createDirectories(node.data()).resolve(Signer.TRUSTED));
         }

@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.run;
 
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.CliContext;
+import dev.stardust.ops.cli.context.CliContext;
 import dev.stardust.ops.cli.guest.CommandOptions;
 import dev.stardust.ops.cli.vm.VolumeMountOption;
 import java.util.LinkedHashMap;

@@ -1,15 +1,15 @@
 package dev.stardust.ops.cli.run;
 
-import dev.stardust.chunk.distribution.ImageAddress;
+import dev.stardust.chunk.registry.published.ImageAddress;
 import dev.stardust.cluster.text.Sizes;
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.Jobs;
 import dev.stardust.ops.cli.access.TokenCommand;
 import dev.stardust.ops.cli.bundle.BundleDeclarations;
 import dev.stardust.ops.cli.bundle.BundleRun;
 import dev.stardust.ops.cli.bundle.BundleRunReport;
+import dev.stardust.ops.cli.context.CliContext;
+import dev.stardust.ops.cli.context.Jobs;
 import dev.stardust.ops.cli.image.ImagePull;
 import dev.stardust.ops.cli.image.IsoImport;
 import dev.stardust.ops.cli.image.PublishedImages;
@@ -26,7 +26,7 @@ import dev.stardust.ops.resource.Bundles;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Images;
 import dev.stardust.ops.resource.Vms;
-import dev.stardust.vm.bundle.BundleFile;
+import dev.stardust.vm.snapshot.bundle.BundleFile;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Files;

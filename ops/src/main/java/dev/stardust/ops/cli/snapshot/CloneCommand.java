@@ -2,7 +2,7 @@ package dev.stardust.ops.cli.snapshot;
 
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.Jobs;
+import dev.stardust.ops.cli.context.Jobs;
 import dev.stardust.ops.cli.network.NetworkOptions;
 import dev.stardust.ops.cli.support.Interruption;
 import dev.stardust.ops.cli.support.ResultCommand;

@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.snapshot;
 
 import dev.stardust.ops.apiclient.ApiClient;
-import dev.stardust.ops.cli.Jobs;
+import dev.stardust.ops.cli.context.Jobs;
 import dev.stardust.ops.cli.support.ResultCommand;
 import dev.stardust.ops.resource.Snapshots;
 import dev.stardust.ops.resource.Snapshots.Restored;

@@ -1,6 +1,6 @@
 package dev.stardust.ops.cli.support;
 
-import dev.stardust.ops.cli.CliContext;
+import dev.stardust.ops.cli.context.CliContext;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;

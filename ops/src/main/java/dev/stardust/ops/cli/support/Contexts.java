@@ -1,8 +1,8 @@
 package dev.stardust.ops.cli.support;
 
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.launch.TokenFile;
+import dev.stardust.ops.cli.context.CliContext;
+import dev.stardust.ops.setup.launch.TokenFile;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

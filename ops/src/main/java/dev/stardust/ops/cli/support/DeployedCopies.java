@@ -3,12 +3,12 @@ package dev.stardust.ops.cli.support;
 import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.cluster.file.AtomicWrite;
 import dev.stardust.ops.apiclient.ApiClient;
-import dev.stardust.ops.build.BuildCache;
 import dev.stardust.ops.compose.FileCopy;
 import dev.stardust.ops.compose.StoredValue;
 import dev.stardust.ops.compose.Translation;
-import dev.stardust.ops.copy.DirectoryValue;
 import dev.stardust.ops.resource.Secrets;
+import dev.stardust.ops.tools.build.BuildCache;
+import dev.stardust.ops.tools.copy.DirectoryValue;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
@@ -29,7 +29,7 @@ public record DeployedCopies(Path directory) {
     }
 
     public static DeployedCopies ofUser() {
-        return new DeployedCopies(BuildCache.folder().resolve("copies"));
+        return new DeployedCopies(BuildCache.directory().resolve("copies"));
     }
 
     /** Like {@link SecretUpload#stage}, for a value of a project. */

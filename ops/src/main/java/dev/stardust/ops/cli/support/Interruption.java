@@ -1,8 +1,8 @@
 package dev.stardust.ops.cli.support;
 
 import dev.stardust.cluster.background.ShutdownHook;
-import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.LauncherConnection;
+import dev.stardust.ops.cli.context.CliContext;
+import dev.stardust.ops.cli.context.LauncherConnection;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;

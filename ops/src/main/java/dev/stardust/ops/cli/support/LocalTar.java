@@ -1,8 +1,8 @@
 package dev.stardust.ops.cli.support;
 
-import dev.stardust.chunk.file.ProcessContext;
+import dev.stardust.chunk.store.file.ProcessContext;
 import dev.stardust.hypervisor.sandbox.ToolSandbox;
-import dev.stardust.ops.cli.CliContext;
+import dev.stardust.ops.cli.context.CliContext;
 import java.io.FileNotFoundException;
 import java.io.IOException;
 import java.io.InputStream;

@@ -7,14 +7,14 @@ import dev.stardust.cluster.text.TextEncodingException;
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.apiclient.SocketOwners;
-import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.DataFolder;
-import dev.stardust.ops.launch.NodeAddressFile;
-import dev.stardust.ops.launch.TokenFile;
+import dev.stardust.ops.cli.context.CliContext;
+import dev.stardust.ops.cli.context.DataDirectory;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.setup.HostAddresses;
+import dev.stardust.ops.setup.launch.NodeAddressFile;
+import dev.stardust.ops.setup.launch.TokenFile;
 import dev.stardust.ops.upgrade.OldApi;
-import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.vm.platform.DataLayout;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.InetAddress;
@@ -143,7 +143,7 @@ public final class NodeOptions {
         }
         // Another token probably belongs to another node than that of the default data directory.
         boolean otherToken = tokenFile != null || CliContext.current().variable("STARDUST_TOKEN_FILE") != null;
-        return otherToken ? NodeAddressFile.DEFAULT : NodeAddressFile.read(DataFolder.defaultPath());
+        return otherToken ? NodeAddressFile.DEFAULT : NodeAddressFile.read(DataDirectory.defaultPath());
     }
 
     public ApiClient client() {
@@ -280,6 +280,6 @@ public final class NodeOptions {
 
     private static Path defaultTokenFile() {
         String named = CliContext.current().variable("STARDUST_TOKEN_FILE");
-        return named != null ? CliContext.current().path(named) : DataLayout.token(DataFolder.defaultPath());
+        return named != null ? CliContext.current().path(named) : DataLayout.token(DataDirectory.defaultPath());
     }
 }

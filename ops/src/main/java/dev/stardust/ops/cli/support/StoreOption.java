@@ -3,7 +3,7 @@ package dev.stardust.ops.cli.support;
 import dev.stardust.chunk.chunk.ChunkCodec;
 import dev.stardust.chunk.offline.LocalStore;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.CliContext;
+import dev.stardust.ops.cli.context.CliContext;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -16,7 +16,7 @@ public final class StoreOption {
             paramLabel = "DIR",
             description = "Use the local chunk store in this directory, creating it if needed. No node is needed"
                     + " (default: $STARDUST_STORE).")
-    private Path folder;
+    private Path directory;
 
     @Option(
             names = "--zstd-level",
@@ -26,12 +26,14 @@ public final class StoreOption {
     private Integer zstdLevel;
 
     public boolean isGiven() {
-        return folder() != null;
+        return directory() != null;
     }
 
-    private Path folder() {
+    private Path directory() {
         String named = CliContext.current().variable("STARDUST_STORE");
-        return folder != null || named == null ? folder : CliContext.current().path(named);
+        return directory != null || named == null
+                ? directory
+                : CliContext.current().path(named);
     }
 
     private int zstdLevel() {
@@ -55,17 +57,18 @@ public final class StoreOption {
                     "this command works only on a local chunk store: specify its directory with --store");
         }
         try {
-            return LocalStore.open(folder(), zstdLevel());
+            return LocalStore.open(directory(), zstdLevel());
         } catch (IllegalArgumentException e) {
             throw new CliException(CliException.USAGE, "--zstd-level: " + e.getMessage());
         }
     }
 
     /** Opens a store that must already exist. The caller closes it. */
-    public static LocalStore openExisting(Path folder) throws IOException {
-        if (!Files.isDirectory(folder.resolve("chunks"))) {
-            throw new CliException(CliException.NOT_FOUND, "there is no chunk store in " + folder + ": check the path");
+    public static LocalStore openExisting(Path directory) throws IOException {
+        if (!Files.isDirectory(directory.resolve("chunks"))) {
+            throw new CliException(
+                    CliException.NOT_FOUND, "there is no chunk store in " + directory + ": check the path");
         }
-        return LocalStore.open(folder);
+        return LocalStore.open(directory);
     }
 }

@@ -3,7 +3,7 @@ package dev.stardust.ops.cli.support;
 import dev.stardust.cluster.text.EncodedText;
 import dev.stardust.cluster.text.TextEncodingException;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.CliContext;
+import dev.stardust.ops.cli.context.CliContext;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

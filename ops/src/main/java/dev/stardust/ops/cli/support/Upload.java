@@ -7,8 +7,8 @@ import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.cluster.text.Sizes;
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.ByteProgress;
-import dev.stardust.ops.cli.CliContext;
+import dev.stardust.ops.cli.context.ByteProgress;
+import dev.stardust.ops.cli.context.CliContext;
 import dev.stardust.ops.resource.FileMark;
 import dev.stardust.ops.resource.Uploads;
 import dev.stardust.ops.resource.Uploads.State;
@@ -83,7 +83,7 @@ public final class Upload {
             if (upload.id != null && regular) {
                 upload.send(real, mark, begun.offset());
             } else if (upload.id != null) {
-                upload.sendFolder(real, before);
+                upload.sendDirectory(real, before);
             }
             return upload.used(use);
         } catch (IOException e) {
@@ -199,7 +199,7 @@ public final class Upload {
     }
 
     /** Uploads a directory as a tar archive, preserving owners, modes and extended attributes. */
-    private void sendFolder(Path folder, String before) throws IOException {
+    private void sendDirectory(Path directory, String before) throws IOException {
         try (LocalTar tar = new LocalTar(
                 "-c",
                 "--sort=name",
@@ -208,7 +208,7 @@ public final class Upload {
                 "--xattrs-include=*",
                 "--transform=flags=r;s,^\\./," + before + ",",
                 "-C",
-                folder.toString(),
+                directory.toString(),
                 ".")) {
             tar.stdin().close();
             long size = send(tar.stdout());

@@ -1,8 +1,8 @@
 package dev.stardust.ops.cli.terminal;
 
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.Terminal;
+import dev.stardust.ops.cli.context.CliContext;
+import dev.stardust.ops.cli.context.Terminal;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;

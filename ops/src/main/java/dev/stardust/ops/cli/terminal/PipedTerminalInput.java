@@ -1,6 +1,6 @@
 package dev.stardust.ops.cli.terminal;
 
-import dev.stardust.chunk.file.BulkInputStream;
+import dev.stardust.chunk.store.file.BulkInputStream;
 import dev.stardust.cluster.retry.Retry;
 import dev.stardust.cluster.retry.RetryPolicy;
 import java.io.IOException;

@@ -1,6 +1,6 @@
 package dev.stardust.ops.cli.terminal;
 
-import dev.stardust.ops.cli.CliContext;
+import dev.stardust.ops.cli.context.CliContext;
 import java.io.IOException;
 import org.jline.terminal.Attributes;
 import org.jline.terminal.Size;

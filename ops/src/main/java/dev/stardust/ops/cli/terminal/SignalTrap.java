@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.terminal;
 
-import dev.stardust.ops.cli.CliContext;
-import dev.stardust.ops.cli.LauncherConnection;
+import dev.stardust.ops.cli.context.CliContext;
+import dev.stardust.ops.cli.context.LauncherConnection;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.function.IntConsumer;

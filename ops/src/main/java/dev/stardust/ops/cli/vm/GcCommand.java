@@ -2,8 +2,8 @@ package dev.stardust.ops.cli.vm;
 
 import dev.stardust.cluster.text.Sizes;
 import dev.stardust.ops.apiclient.ApiClient;
-import dev.stardust.ops.cli.Jobs;
-import dev.stardust.ops.cli.Units;
+import dev.stardust.ops.cli.context.Jobs;
+import dev.stardust.ops.cli.context.Units;
 import dev.stardust.ops.cli.support.ResultCommand;
 import dev.stardust.ops.cli.support.TextTable;
 import dev.stardust.ops.resource.GuestGc;

@@ -28,35 +28,35 @@ public final class HostDirectoryPlacement {
      * @throws CliException if the node is on another machine, or if another host was requested
      */
     public static void choose(ApiClient client, Map<String, Object> vm) {
-        Object folder = ((List<?>) vm.getOrDefault("volumes", List.of()))
+        Object directory = ((List<?>) vm.getOrDefault("volumes", List.of()))
                 .stream()
                         .map(volume -> ((Map<?, ?>) volume).get("folder"))
                         .filter(found -> found != null)
                         .findFirst()
                         .orElse(null);
-        if (folder == null) {
+        if (directory == null) {
             return;
         }
-        String here = localHost(client, folder, USE_VOLUME);
+        String here = localHost(client, directory, USE_VOLUME);
         Object wanted = vm.putIfAbsent("host", here);
         if (wanted != null && !wanted.equals(here)) {
-            throw refused(folder, "--host places the VM on " + wanted + ". Omit --host", USE_VOLUME);
+            throw refused(directory, "--host places the VM on " + wanted + ". Omit --host", USE_VOLUME);
         }
     }
 
     /** Checks that an existing VM is on the host of the connected node, and that this node sees the directory. */
-    static void requireOnHostOf(ApiClient client, Object folder, String vm) {
+    static void requireOnHostOf(ApiClient client, Object directory, String vm) {
         String host = client.tree(Vms.GET, null, "", vm).path("host").asText();
-        if (!host.equals(localHost(client, folder, USE_VOLUME))) {
-            throw refused(folder, "VM " + vm + " is on " + host + ". Run this command on that host", USE_VOLUME);
+        if (!host.equals(localHost(client, directory, USE_VOLUME))) {
+            throw refused(directory, "VM " + vm + " is on " + host + ". Run this command on that host", USE_VOLUME);
         }
     }
 
     /** Returns the name of the connected node's host, which must have the directory. */
-    public static String localHost(ApiClient client, Object folder, String remedy) {
-        if (!isHere(client, Path.of(folder.toString()))) {
+    public static String localHost(ApiClient client, Object directory, String remedy) {
+        if (!isHere(client, Path.of(directory.toString()))) {
             throw refused(
-                    folder,
+                    directory,
                     "the node at " + client.address()
                             + " runs on another machine or may not read it. Run this command on the node's host",
                     remedy);
@@ -64,24 +64,24 @@ public final class HostDirectoryPlacement {
         return client.ask(Nodes.SELF, null).name();
     }
 
-    private static CliException refused(Object folder, String why, String remedy) {
+    private static CliException refused(Object directory, String why, String remedy) {
         return new CliException(
                 CliException.REFUSED,
-                "cannot share the " + (Files.isRegularFile(Path.of(folder.toString())) ? "file " : "directory ")
-                        + folder + ": it is on this machine, but " + why + ", or " + remedy);
+                "cannot share the " + (Files.isRegularFile(Path.of(directory.toString())) ? "file " : "directory ")
+                        + directory + ": it is on this machine, but " + why + ", or " + remedy);
     }
 
     /**
      * Checks whether the node sees the same directory. Addresses cannot show that: a tunnel makes a remote node look
      * local.
      */
-    private static boolean isHere(ApiClient client, Path folder) {
+    private static boolean isHere(ApiClient client, Path directory) {
         try {
             return RetryPolicy.IMMEDIATE.await(() -> {
                 Uploads.State found = client.ask(
                         Uploads.BEGIN,
                         new Uploads.File(
-                                Uploads.File.SHARED_DIRECTORY, folder.toString(), FileMark.of(folder), null, 0));
+                                Uploads.File.SHARED_DIRECTORY, directory.toString(), FileMark.of(directory), null, 0));
                 if (found.upload() == null) {
                     return true;
                 }
@@ -90,10 +90,10 @@ public final class HostDirectoryPlacement {
             });
         } catch (NoSuchFileException e) {
             throw new CliException(
-                    CliException.NOT_FOUND, "the directory " + folder + " does not exist: create it first");
+                    CliException.NOT_FOUND, "the directory " + directory + " does not exist: create it first");
         } catch (IOException e) {
             throw new CliException(
-                    CliException.NOT_FOUND, "cannot read the directory " + folder + ": " + e.getMessage());
+                    CliException.NOT_FOUND, "cannot read the directory " + directory + ": " + e.getMessage());
         }
     }
 }

@@ -3,7 +3,7 @@ package dev.stardust.ops.cli.vm;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.CliContext;
+import dev.stardust.ops.cli.context.CliContext;
 import dev.stardust.ops.cli.support.DeployedCopies;
 import dev.stardust.ops.cli.support.DeployedCopies.State;
 import dev.stardust.ops.cli.support.Printable;

@@ -2,7 +2,7 @@ package dev.stardust.ops.cli.vm;
 
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.Units;
+import dev.stardust.ops.cli.context.Units;
 import dev.stardust.ops.cli.support.ResultCommand;
 import dev.stardust.ops.cli.support.StoppedStates;
 import dev.stardust.ops.cli.support.TextTable;

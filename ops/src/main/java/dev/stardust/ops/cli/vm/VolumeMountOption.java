@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.vm;
 
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.CliContext;
+import dev.stardust.ops.cli.context.CliContext;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -17,7 +17,7 @@ import java.util.regex.Pattern;
  */
 public final class VolumeMountOption {
     private static final String SIZE = "size=";
-    private static final Pattern FOLDER = Pattern.compile("(?:/|~|\\.\\.?(?:/|\\z)).*", Pattern.DOTALL);
+    private static final Pattern DIRECTORY = Pattern.compile("(?:/|~|\\.\\.?(?:/|\\z)).*", Pattern.DOTALL);
     private static final String HOME = "~";
 
     /** Docker mount options that are accepted for a host directory and have no effect here. */
@@ -34,16 +34,16 @@ public final class VolumeMountOption {
                     : "";
             throw wrong("expected NAME:/path or ./directory:/path, optionally followed by :ro" + hint, text);
         }
-        boolean folder = FOLDER.matcher(parts.get(0)).matches();
+        boolean directory = DIRECTORY.matcher(parts.get(0)).matches();
         Map<String, Object> volume = new LinkedHashMap<>();
-        volume.put(folder ? "folder" : "name", folder ? absolute(parts.get(0), text) : parts.get(0));
+        volume.put(directory ? "folder" : "name", directory ? absolute(parts.get(0), text) : parts.get(0));
         volume.put("path", parts.get(1).replaceFirst("(?<=[^/])/\\z", ""));
-        if (folder && Files.isRegularFile(Path.of((String) volume.get("folder")))) {
+        if (directory && Files.isRegularFile(Path.of((String) volume.get("folder")))) {
             volume.put("type", "file");
         }
         for (String part : parts.subList(2, parts.size())) {
-            if (folder) {
-                addToFolder(part, volume, text);
+            if (directory) {
+                addToDirectory(part, volume, text);
             } else {
                 add(part, volume, text);
             }
@@ -51,23 +51,23 @@ public final class VolumeMountOption {
         return volume;
     }
 
-    private static String absolute(String folder, String text) {
-        if (!folder.startsWith(HOME)) {
+    private static String absolute(String directory, String text) {
+        if (!directory.startsWith(HOME)) {
             return CliContext.current()
-                    .path(folder)
+                    .path(directory)
                     .toAbsolutePath()
                     .normalize()
                     .toString();
         }
-        if (!folder.equals(HOME) && !folder.startsWith(HOME + "/")) {
+        if (!directory.equals(HOME) && !directory.startsWith(HOME + "/")) {
             throw wrong("~USER is not supported: write the full path", text);
         }
-        return Path.of(System.getProperty("user.home") + folder.substring(1))
+        return Path.of(System.getProperty("user.home") + directory.substring(1))
                 .normalize()
                 .toString();
     }
 
-    private static void addToFolder(String part, Map<String, Object> volume, String text) {
+    private static void addToDirectory(String part, Map<String, Object> volume, String text) {
         for (String word : part.split(",", -1)) {
             if (word.startsWith(SIZE)) {
                 throw wrong("size= does not apply to a host directory", text);

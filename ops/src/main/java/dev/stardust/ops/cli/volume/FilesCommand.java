@@ -6,7 +6,7 @@ import dev.stardust.chunk.manifest.ImportResult;
 import dev.stardust.chunk.offline.LocalStore;
 import dev.stardust.cluster.text.Sizes;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.CliContext;
+import dev.stardust.ops.cli.context.CliContext;
 import dev.stardust.ops.cli.support.OutputFile;
 import dev.stardust.ops.cli.support.Printable;
 import java.io.BufferedOutputStream;

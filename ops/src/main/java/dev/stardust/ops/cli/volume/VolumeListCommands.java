@@ -8,7 +8,7 @@ import dev.stardust.chunk.offline.VolumeInfo;
 import dev.stardust.cluster.text.Sizes;
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.Units;
+import dev.stardust.ops.cli.context.Units;
 import dev.stardust.ops.cli.support.Bytes;
 import dev.stardust.ops.cli.support.ResultCommand;
 import dev.stardust.ops.cli.support.StoreOption;

@@ -5,7 +5,7 @@ import dev.stardust.cluster.background.ShutdownHook;
 import dev.stardust.hypervisor.nbd.NbdExport;
 import dev.stardust.hypervisor.nbd.NbdServer;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.vm.disk.VolumeBlockBackend;
+import dev.stardust.vm.worker.disk.VolumeBlockBackend;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.nio.file.Path;

@@ -1,7 +1,7 @@
 package dev.stardust.ops.cli.volume;
 
 import dev.stardust.ops.apiclient.ApiClient;
-import dev.stardust.ops.cli.Jobs;
+import dev.stardust.ops.cli.context.Jobs;
 import dev.stardust.ops.cli.support.ResultCommand;
 import dev.stardust.ops.resource.Volumes;
 import java.io.PrintWriter;

@@ -12,22 +12,22 @@ import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.ops.api.ApiServer;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.CliContext;
 import dev.stardust.ops.cli.Main;
+import dev.stardust.ops.cli.context.CliContext;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import dev.stardust.ops.cli.root.CliRun;
-import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.resource.Bundles;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Uploads;
-import dev.stardust.vm.bundle.BundleFile;
-import dev.stardust.vm.bundle.BundleWriter;
-import dev.stardust.vm.bundle.PackedVm;
-import dev.stardust.vm.catalog.Json;
-import dev.stardust.vm.catalog.Picture;
-import dev.stardust.vm.catalog.ResolvedSpec;
-import dev.stardust.vm.network.PortForward;
+import dev.stardust.vm.snapshot.bundle.BundleFile;
+import dev.stardust.vm.snapshot.bundle.BundleWriter;
+import dev.stardust.vm.snapshot.bundle.PackedVm;
 import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.spec.network.PortForward;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Json;
+import dev.stardust.vm.state.ResolvedSpec;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -92,7 +92,7 @@ class BundleDeclarationsTest {
                 .flatMap(text -> PortForward.parse(text).stream())
                 .toList();
         ResolvedSpec vm = ResolvedSpec.of(
-                DeploymentSpec.parse("f", "{name: a, vms: [{name: web}]}").vms().get(0), Picture.EMPTY, null);
+                DeploymentSpec.parse("f", "{name: a, vms: [{name: web}]}").vms().get(0), ClusterState.EMPTY, null);
         BundleWriter.write(
                 directory.resolve(FILE),
                 new PackedVm("", vm, new PackedVm.Wants(all, List.of(folders), null)),

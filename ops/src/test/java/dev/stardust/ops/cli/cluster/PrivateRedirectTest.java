@@ -5,7 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.chunk.file.ProcessUser;
+import dev.stardust.chunk.store.file.ProcessUser;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.net.InetAddress;

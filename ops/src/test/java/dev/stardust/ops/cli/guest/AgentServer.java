@@ -6,17 +6,17 @@ import dev.stardust.hypervisor.libc.ListeningSockets;
 import dev.stardust.ops.api.ApiServer;
 import dev.stardust.ops.api.Call;
 import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import dev.stardust.ops.cli.root.CliRun;
-import dev.stardust.ops.demo.LocalCluster;
 import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Guests.Input;
 import dev.stardust.ops.resource.Guests.Order;
 import dev.stardust.ops.resource.Guests.Output;
-import dev.stardust.vm.agent.Execution;
-import dev.stardust.vm.agent.GuestAgent;
-import dev.stardust.vm.agent.GuestCommand;
-import dev.stardust.vm.agent.OutputListener;
-import dev.stardust.vm.initramfs.Initramfs;
+import dev.stardust.vm.boot.initramfs.Initramfs;
+import dev.stardust.vm.guest.agent.Execution;
+import dev.stardust.vm.guest.agent.GuestAgent;
+import dev.stardust.vm.guest.agent.GuestCommand;
+import dev.stardust.vm.guest.agent.OutputListener;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
 import java.nio.channels.SocketChannel;
@@ -71,9 +71,9 @@ final class AgentServer implements AutoCloseable {
         }
     }
 
-    AgentServer(Path folder) throws Exception {
-        Path socket = folder.resolve("agent.sock");
-        Path program = Files.write(folder.resolve("stardust-agent"), Initramfs.agent());
+    AgentServer(Path directory) throws Exception {
+        Path socket = directory.resolve("agent.sock");
+        Path program = Files.write(directory.resolve("stardust-agent"), Initramfs.agent());
         Files.setPosixFilePermissions(program, PosixFilePermissions.fromString("rwxr-xr-x"));
         process = new ProcessBuilder(program.toString(), "--unix", socket.toString())
                 .inheritIO()
@@ -95,7 +95,7 @@ final class AgentServer implements AutoCloseable {
         int port = LocalCluster.freePortBase(1);
         server.start("127.0.0.1", port);
         address = "127.0.0.1:" + port;
-        token = Files.writeString(folder.resolve("token"), TOKEN);
+        token = Files.writeString(directory.resolve("token"), TOKEN);
     }
 
     private CompletionStage<Output> begin(Order order) {

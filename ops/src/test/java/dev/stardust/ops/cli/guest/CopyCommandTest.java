@@ -79,14 +79,14 @@ class CopyCommandTest {
     }
 
     @TempDir
-    static Path folder;
+    static Path directory;
 
     private static AgentServer agent;
     private static int cases;
 
     @BeforeAll
     static void start() throws Exception {
-        agent = new AgentServer(folder);
+        agent = new AgentServer(directory);
     }
 
     @AfterAll
@@ -109,7 +109,7 @@ class CopyCommandTest {
     @ParameterizedTest(name = "{0}")
     @MethodSource("rules")
     void copiesByTheRules(Case rule) throws Exception {
-        Path here = Files.createDirectory(folder.resolve("case-" + cases++));
+        Path here = Files.createDirectory(directory.resolve("case-" + cases++));
         Path to = Files.createDirectory(here.resolve("to"));
         Files.createDirectory(here.resolve("from"));
         sh(here, rule.prepared());
@@ -166,7 +166,7 @@ class CopyCommandTest {
 
     @Test
     void preservesMetadataButDropsSetuidBitsFromAGuest() throws Exception {
-        Path here = Files.createDirectory(folder.resolve("kept"));
+        Path here = Files.createDirectory(directory.resolve("kept"));
         sh(
                 here,
                 "mkdir d; cd d; printf x >a; ln a b; chmod 4741 a; truncate -s 64M s; printf end >>s; mkdir r; touch r/f;"
@@ -184,7 +184,7 @@ class CopyCommandTest {
 
     @Test
     void archiveOptionPreservesOwners() throws Exception {
-        Path here = Files.createDirectory(folder.resolve("owners"));
+        Path here = Files.createDirectory(directory.resolve("owners"));
         boolean root = sh(here, "printf x >f; id -u").strip().equals("0");
         String other = root ? "12345:54321" : sh(here, "echo $(id -u):$(id -g)").strip();
         sh(here, "chown " + other + " f");

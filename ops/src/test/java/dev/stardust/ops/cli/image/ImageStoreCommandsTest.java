@@ -7,8 +7,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.CliContext;
 import dev.stardust.ops.cli.Main;
+import dev.stardust.ops.cli.context.CliContext;
 import dev.stardust.ops.cli.root.CliRun;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
@@ -70,11 +70,11 @@ final class ImageStoreCommandsTest {
         Files.writeString(file, text.substring(0, 1 << 20));
         long[] stored = new long[2];
         for (int i = 0; i < stored.length; i++) {
-            String folder = dir.resolve("store-" + i).toString();
+            String directory = dir.resolve("store-" + i).toString();
             String level = i == 0 ? "1" : "19";
-            CliRun.good("image", "import", "--store", folder, "--zstd-level", level, file.toString());
+            CliRun.good("image", "import", "--store", directory, "--zstd-level", level, file.toString());
             stored[i] = ApiClient.JSON
-                    .readTree(CliRun.good("image", "stats", "--store", folder, "-o", "json"))
+                    .readTree(CliRun.good("image", "stats", "--store", directory, "-o", "json"))
                     .path("storedBytes")
                     .asLong();
         }

@@ -2,7 +2,7 @@ package dev.stardust.ops.cli.move;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
-import dev.stardust.migration.core.RoundSoFar;
+import dev.stardust.migration.core.RoundProgress;
 import dev.stardust.ops.resource.Vms.Going;
 import java.io.PrintWriter;
 import java.io.StringWriter;
@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 
 final class RoundProgressPrinterTest {
     private static Going at(int round, long done, long seconds) {
-        RoundSoFar soFar = new RoundSoFar(round, done, 1000, seconds * 1_000_000);
+        RoundProgress soFar = new RoundProgress(round, done, 1000, seconds * 1_000_000);
         return new Going(round, soFar.percent(), soFar.leftMs(), null, null);
     }
 

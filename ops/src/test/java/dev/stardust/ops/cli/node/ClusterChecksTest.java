@@ -4,13 +4,13 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.support.NodeOptions;
-import dev.stardust.ops.launch.NodeAddressFile;
-import dev.stardust.ops.launch.ProductVersion;
+import dev.stardust.ops.cluster.status.ClusterChecks;
 import dev.stardust.ops.resource.Checks;
 import dev.stardust.ops.resource.Checks.Finding;
 import dev.stardust.ops.resource.Nodes;
-import dev.stardust.ops.status.ClusterChecks;
-import dev.stardust.vm.layout.DataLayout;
+import dev.stardust.ops.setup.launch.NodeAddressFile;
+import dev.stardust.ops.setup.launch.ProductVersion;
+import dev.stardust.vm.platform.DataLayout;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -5,8 +5,8 @@ import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.CliContext;
 import dev.stardust.ops.cli.Main;
+import dev.stardust.ops.cli.context.CliContext;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;

@@ -1,6 +1,6 @@
 package dev.stardust.ops.cli.root;
 
-import dev.stardust.ops.cli.ShortForms;
+import dev.stardust.ops.cli.context.ShortForms;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.cli.support.OutputOptions;
 import dev.stardust.ops.cli.support.StoreOption;

@@ -8,7 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import com.sun.net.httpserver.HttpServer;
 import dev.stardust.hypervisor.libc.JvmOptions;
 import dev.stardust.ops.cli.Main;
-import dev.stardust.ops.launch.Installation;
+import dev.stardust.ops.setup.launch.Installation;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;

@@ -3,8 +3,8 @@ package dev.stardust.ops.cli.support;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import com.sun.net.httpserver.HttpServer;
-import dev.stardust.ops.cli.CliContext;
 import dev.stardust.ops.cli.Main;
+import dev.stardust.ops.cli.context.CliContext;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;

@@ -3,7 +3,7 @@ package dev.stardust.ops.cli.support;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.stardust.cluster.text.Sizes;
-import dev.stardust.ops.cli.Units;
+import dev.stardust.ops.cli.context.Units;
 import java.io.PrintWriter;
 import java.io.StringWriter;
 import org.junit.jupiter.api.Test;

@@ -11,7 +11,7 @@ import dev.stardust.ops.api.ApiServer;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster;
 import dev.stardust.ops.resource.FileMark;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Uploads;

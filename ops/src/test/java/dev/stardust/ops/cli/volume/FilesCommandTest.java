@@ -28,12 +28,12 @@ final class FilesCommandTest {
     private String store;
 
     @BeforeEach
-    void importFolder() throws IOException {
+    void importDirectory() throws IOException {
         new Random(1).nextBytes(large);
         store = dir.resolve("store").toString();
-        Path folder = Files.createDirectories(dir.resolve("tree/sub"));
-        Files.write(folder.resolve("small"), SMALL);
-        Files.write(folder.resolve("large"), large);
+        Path directory = Files.createDirectories(dir.resolve("tree/sub"));
+        Files.write(directory.resolve("small"), SMALL);
+        Files.write(directory.resolve("large"), large);
         Files.createSymbolicLink(dir.resolve("tree/link"), Path.of("sub/small"));
         assertTrue(CliRun.good(
                         "files", "import", "--store", store, dir.resolve("tree").toString())

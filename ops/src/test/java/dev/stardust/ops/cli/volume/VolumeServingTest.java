@@ -5,7 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.chunk.file.Tool;
+import dev.stardust.chunk.store.file.Tool;
 import dev.stardust.hypervisor.libc.ListeningSockets;
 import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.root.CliRun;

@@ -1,0 +1,89 @@
+package dev.stardust.cluster.kv;
+
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.apache.ratis.RaftConfigKeys;
+import org.apache.ratis.client.RaftClientConfigKeys;
+import org.apache.ratis.conf.RaftProperties;
+import org.apache.ratis.grpc.GrpcConfigKeys;
+import org.apache.ratis.server.RaftServerConfigKeys;
+import org.apache.ratis.util.SizeInBytes;
+import org.apache.ratis.util.TimeDuration;
+
+/**
+ * Builds the Ratis configuration. It overrides the defaults that do not suit a small, strongly consistent store on busy
+ * hosts.
+ */
+final class RatisConfig {
+    /** The timeout of one attempt. {@link LeaderClient} retries until its deadline. */
+    static final long ATTEMPT_MS = 5_000;
+
+    private static final long SNAPSHOT_CHUNK_MS = 15_000;
+
+    private RatisConfig() {}
+
+    static RaftProperties of(RaftSettings settings) {
+        RaftProperties p = new RaftProperties();
+        GrpcConfigKeys.Server.setHost(p, settings.host());
+        GrpcConfigKeys.Server.setPort(p, settings.port());
+        RaftServerConfigKeys.setStorageDir(p, List.of(settings.storageDir().toFile()));
+        reads(p);
+        elections(p, settings.electionTimeoutMs());
+        log(p, settings.snapshotThreshold());
+        snapshots(p, settings.snapshotThreshold());
+        RaftClientConfigKeys.Rpc.setRequestTimeout(p, ms(ATTEMPT_MS));
+        return p;
+    }
+
+    private static void reads(RaftProperties p) {
+        RaftConfigKeys.Rpc.setType(p, new PromptGrpc());
+        RaftServerConfigKeys.Read.setOption(p, RaftServerConfigKeys.Read.Option.LINEARIZABLE);
+        // A leader lease relies on clocks, and the clock of a paused host is unreliable.
+        RaftServerConfigKeys.Read.setLeaderLeaseEnabled(p, false);
+        RaftServerConfigKeys.Read.setTimeout(p, ms(ATTEMPT_MS));
+    }
+
+    private static void elections(RaftProperties p, long timeoutMs) {
+        RaftServerConfigKeys.Rpc.setTimeoutMin(p, ms(timeoutMs));
+        RaftServerConfigKeys.Rpc.setTimeoutMax(p, ms(2 * timeoutMs));
+        RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(p, ms(timeoutMs));
+        RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(p, ms(2 * timeoutMs));
+        RaftServerConfigKeys.LeaderElection.setPreVote(p, true);
+        // By default the leader soon retries a dead peer only every 5 s. A returning peer should hear from the leader
+        // before it starts an election.
+        RaftServerConfigKeys.Log.Appender.setRetryPolicy(p, "1ms,10, " + timeoutMs / 4 + "ms,1000000000");
+        // By default, a one-minute pause shuts the server down permanently while the process keeps running.
+        RaftServerConfigKeys.setCloseThreshold(p, TimeDuration.valueOf(1, TimeUnit.DAYS));
+    }
+
+    private static void log(RaftProperties p, long snapshotThreshold) {
+        RaftServerConfigKeys.Log.setSegmentSizeMax(p, SizeInBytes.valueOf("2MB"));
+        RaftServerConfigKeys.Log.setPreallocatedSize(p, SizeInBytes.valueOf("64KB"));
+        // Both must hold the largest transaction and its envelope, and the first be larger than the second.
+        RaftServerConfigKeys.Log.setWriteBufferSize(p, SizeInBytes.valueOf("2MB"));
+        RaftServerConfigKeys.Log.Appender.setBufferByteLimit(p, SizeInBytes.valueOf("1536KB"));
+        RaftServerConfigKeys.Log.setSegmentCacheNumMax(p, 2);
+        RaftServerConfigKeys.Log.setPurgeUptoSnapshotIndex(p, true);
+        RaftServerConfigKeys.Log.setPurgeGap(p, 1);
+        // A peer that was briefly away catches up from the log instead of a whole snapshot.
+        RaftServerConfigKeys.Log.setPurgePreservationLogNum(p, snapshotThreshold / 4);
+    }
+
+    private static void snapshots(RaftProperties p, long threshold) {
+        RaftServerConfigKeys.Snapshot.setAutoTriggerEnabled(p, true);
+        RaftServerConfigKeys.Snapshot.setAutoTriggerThreshold(p, threshold);
+        RaftServerConfigKeys.Snapshot.setRetentionFileNum(p, 2);
+        // Snapshots are written in the background. A shutdown does not wait for one; the next start replays the log
+        // instead.
+        RaftServerConfigKeys.Snapshot.setTriggerWhenStopEnabled(p, false);
+        RaftServerConfigKeys.Snapshot.setTriggerWhenRemoveEnabled(p, false);
+        // A snapshot is sent in chunks of 16 MB. The default, eight at once and 3 s for each, overtaxes a node's heap
+        // and slow networks. The chunks stay that large because older nodes can install only a snapshot of one chunk.
+        GrpcConfigKeys.Server.setInstallSnapshotRequestElementLimit(p, 2);
+        GrpcConfigKeys.Server.setInstallSnapshotRequestTimeout(p, ms(SNAPSHOT_CHUNK_MS));
+    }
+
+    private static TimeDuration ms(long n) {
+        return TimeDuration.valueOf(n, TimeUnit.MILLISECONDS);
+    }
+}

@@ -1,7 +1,0 @@
-/**
- * A node's membership in its cluster: its settings, identity and lease, the wiring that starts its components, and its
- * reactions to hosts that join or leave.
- *
- * <p>Internal: not part of the supported API.
- */
-package dev.stardust.ops.member;

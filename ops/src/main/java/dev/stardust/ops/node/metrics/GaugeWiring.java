@@ -1,0 +1,58 @@
+package dev.stardust.ops.node.metrics;
+
+import dev.stardust.chunk.store.TierReads;
+import dev.stardust.ops.node.member.NodeRuntime;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.BiConsumer;
+import java.util.function.Supplier;
+
+/** Connects the metrics to the components of the node's current {@link NodeRuntime}. */
+public final class GaugeWiring {
+    private final Supplier<Optional<NodeRuntime>> node;
+
+    /** @param node returns the member without waiting, or empty while the node has none */
+    public GaugeWiring(Supplier<Optional<NodeRuntime>> node) {
+        this.node = node;
+    }
+
+    List<GaugeCollector> collectors() {
+        return List.of(
+                collector("raft", (member, out) -> MemberGauges.raft(member.kvStore(), member.liveness(), out)),
+                collector(
+                        "cluster",
+                        (member, out) -> MemberGauges.cluster(
+                                member.stateCache(), member.kvStore(), member.liveness(), member.buckets(), out)),
+                collector("host", (member, out) -> MemberGauges.host(member.identity(), member.stateCache(), out)),
+                collector("vms", (member, out) -> MemberGauges.vms(member.identity(), member.hostClient(), out)),
+                collector(
+                        "memory",
+                        (member, out) -> MemberGauges.memory(
+                                member.memoryRuntime().measure(),
+                                member.memoryRuntime().shortage(),
+                                out)),
+                collector("file-systems", (member, out) -> MemberGauges.fileSystems(member.fileSystems(), out)),
+                collector("tiers", (member, out) -> MemberGauges.tiers(member.tiers(), out)),
+                collector(
+                        "store",
+                        (member, out) -> MemberGauges.store(
+                                member.identity(),
+                                member.stateCache(),
+                                member.kvStore(),
+                                member.chunks(),
+                                member.checks(),
+                                out)));
+    }
+
+    private GaugeCollector collector(String group, BiConsumer<NodeRuntime, Samples> read) {
+        return new GaugeCollector(group, out -> node.get().ifPresent(member -> read.accept(member, out)));
+    }
+
+    Optional<NodeState> state() {
+        return node.get().map(member -> NodeState.ofMember(member.liveness(), member.kvStore()));
+    }
+
+    Optional<TierReads> tierReads() {
+        return node.get().map(member -> member.store().reads());
+    }
+}

@@ -1,0 +1,107 @@
+package dev.stardust.ops.node.routes;
+
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.api.ApiServer;
+import dev.stardust.ops.api.Call;
+import dev.stardust.ops.api.Routes;
+import dev.stardust.ops.resource.Deployments;
+import dev.stardust.ops.resource.Vms;
+import dev.stardust.ops.workload.deployment.CloneOverrides;
+import dev.stardust.ops.workload.deployment.DeploymentChanges;
+import dev.stardust.ops.workload.deployment.DeploymentService;
+import dev.stardust.ops.workload.deployment.DeploymentTeardown;
+import dev.stardust.ops.workload.deployment.DeploymentViews;
+import dev.stardust.ops.workload.deployment.VmStarter;
+import dev.stardust.vm.spec.DeployOverrides;
+import dev.stardust.vm.state.Revision;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CompletionStage;
+
+/** Handles the API requests for deployments and deployment files, and the request that runs a single VM. */
+record DeploymentRoutes(
+        DeploymentService deployments,
+        DeploymentViews views,
+        DeploymentChanges changes,
+        DeploymentTeardown teardown,
+        VmStarter starter) {
+    void addTo(Routes routes) {
+        routes.on(
+                        Deployments.VALIDATE,
+                        call -> deployments.validate(name(call), call.body(), overrides(call), call.caller()))
+                .on(
+                        Deployments.PLAN,
+                        call -> !call.all("only").isEmpty()
+                                ? deployments.planOnly(
+                                        call.body(), revision(call), Set.copyOf(call.all("only")), call.caller())
+                                : deployments.plan(name(call), call.body(), revision(call), false, call.caller()))
+                .on(
+                        Deployments.KEEP_PLAN,
+                        call -> deployments.plan(name(call), call.body(), revision(call), true, call.caller()))
+                .on(
+                        Deployments.APPLY,
+                        call -> waiting(
+                                call, deployments.apply(call.word("plan"), RequestAudit.caller(call), call.job())))
+                .on(Deployments.DEPLOY, this::deploy)
+                .on(Vms.RUN, call -> starter.run(call.body(), null, call.job()));
+        routes.on(Deployments.LIST, call -> views.list())
+                .on(Deployments.GET, call -> views.get(call.word("deployment")))
+                .on(
+                        Deployments.SCALE,
+                        call -> changes.scale(
+                                call.word("deployment"), call.body().counts(), call.job()))
+                .on(
+                        Deployments.ROLL_BACK,
+                        call -> changes.rollBack(
+                                call.word("deployment"), call.body().revision(), call.job()))
+                .on(Deployments.PROMOTE, call -> changes.promote(call.word("deployment"), call.job()))
+                .on(Deployments.STOP, call -> teardown.stop(call.word("deployment"), RequestAudit.caller(call)))
+                .on(Deployments.START, call -> changes.start(call.word("deployment"), call.job()))
+                .on(Deployments.QUOTA, call -> changes.setQuota(call.word("deployment"), call.body()))
+                .on(Deployments.REMOVE, call -> teardown.remove(call.word("deployment"), call.is("force")));
+    }
+
+    private CompletionStage<Deployments.Plan> deploy(Call<String> call) {
+        Set<String> only = Set.copyOf(call.all("only"));
+        String by = RequestAudit.caller(call);
+        Revision revision = revision(call);
+        return waiting(
+                        call,
+                        only.isEmpty()
+                                ? deployments.deploy(call.body(), revision, null, Set.of(), by, call.job())
+                                : deployments.deployEntries(call.body(), revision, only, by, call.job()))
+                .thenApply(plan -> CloneOverrides.withConfinement(plan, revision));
+    }
+
+    private CompletionStage<Deployments.Plan> waiting(Call<?> call, CompletionStage<Deployments.Plan> deployed) {
+        return call.is("healthy") ? deployed.thenCompose(starter.checks()::awaitHealthy) : deployed;
+    }
+
+    private Revision revision(Call<String> file) {
+        if (file.is("unconfined") && !file.all("only").isEmpty()) {
+            throw new ClusterException(ErrorCode.USAGE, "--unconfined applies to the whole deployment: omit --only");
+        }
+        String name = name(file);
+        String last = name.substring(name.lastIndexOf('/') + 1);
+        Revision given = Revision.of(
+                        name,
+                        file.body(),
+                        Map.of(),
+                        "deploy of " + last,
+                        file.is("prune"),
+                        new HashSet<>(file.all("fresh-disk")))
+                .overriding(overrides(file));
+        return deployments.completed(given, file.body(), file.is("unconfined"), file.caller());
+    }
+
+    private static DeployOverrides overrides(Call<String> file) {
+        return DeployOverrides.parse(file.word("name", null), file.all("port"))
+                .withNetwork(file.caller().defaultNetwork());
+    }
+
+    private static String name(Call<String> file) {
+        return file.word(ApiServer.FILE_NAME, "deployment.yaml");
+    }
+}

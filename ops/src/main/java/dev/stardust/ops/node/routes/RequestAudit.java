@@ -1,0 +1,56 @@
+package dev.stardust.ops.node.routes;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.cluster.event.EventLog;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.ops.api.ApiServer;
+import dev.stardust.ops.api.Call;
+import dev.stardust.ops.cluster.event.RequestDescriptions;
+import dev.stardust.ops.resource.Operation;
+import dev.stardust.ops.resource.Tiers;
+import dev.stardust.vm.state.StateCache;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/** Records API requests in the node's event log: who requested which action, and whether it failed. */
+final class RequestAudit {
+    private static final Pattern PATH_PARAMETER = Pattern.compile("\\{(\\w+)}");
+
+    private RequestAudit() {}
+
+    /** Returns the caller as events show it, or an empty string for an in-process call. */
+    static String caller(Call<?> call) {
+        return call.word(ApiServer.ASKER, "");
+    }
+
+    /** Records the request, then runs it. Bodies and query strings are not recorded, because they may hold secrets. */
+    static <Q, A> CompletionStage<A> run(
+            StateCache stateCache,
+            EventLog events,
+            Operation<Q, A> operation,
+            Call<Q> call,
+            Supplier<CompletionStage<A>> work) {
+        Matcher first = PATH_PARAMETER.matcher(operation.path());
+        boolean namedInPath = first.find() && !call.all(first.group(1)).isEmpty();
+        String name = namedInPath
+                ? call.word(first.group(1))
+                : call.body() instanceof JsonNode vm
+                        ? vm.path("name").asText("")
+                        : call.body() instanceof Tiers.Target target
+                                ? target.name()
+                                : call.word(ApiServer.FILE_NAME, "");
+        String action = RequestDescriptions.of(operation, name);
+        String by = caller(call);
+        boolean aboutVm = !name.isEmpty() && RequestDescriptions.isAboutVm(operation);
+        // A request that creates a VM has no id, even if this node's view still has a removed namesake.
+        String vmId = aboutVm && namedInPath ? stateCache.now().idOf(name) : null;
+        events.addRequest(name, action, by, vmId, aboutVm);
+        return work.get().whenComplete((done, failure) -> {
+            if (failure != null) {
+                events.addRequest(name, action + " failed: " + Causes.text(failure), by, vmId, aboutVm);
+            }
+        });
+    }
+}

@@ -1,0 +1,6 @@
+/**
+ * The services that pack, check, run and import bundles.
+ *
+ * <p>Internal: not part of the supported API.
+ */
+package dev.stardust.ops.workload.bundle;

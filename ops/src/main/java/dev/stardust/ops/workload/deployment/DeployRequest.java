@@ -1,0 +1,75 @@
+package dev.stardust.ops.workload.deployment;
+
+import dev.stardust.ops.api.input.SpecParser;
+import dev.stardust.ops.compose.MergedFile;
+import dev.stardust.vm.spec.DeployOverrides;
+import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.spec.SharedMount;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Revision;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
+
+/**
+ * A parsed file and how to deploy it.
+ *
+ * @param plan see {@link DeployOptions#plan}
+ * @param groups see {@link DeployOptions#scaled}
+ * @param renewed the replica groups that get the cluster's current images, even if the revision has others
+ */
+record DeployRequest(
+        DeploymentSpec spec,
+        Revision revision,
+        String plan,
+        Set<String> groups,
+        Set<String> renewed,
+        UnaryOperator<Resolved> adjust) {
+    static DeployRequest of(DeploymentSpec spec, Revision revision) {
+        return new DeployRequest(spec, revision, null, Set.of(), Set.of(), UnaryOperator.identity());
+    }
+
+    /**
+     * Returns the request that puts some entries of a file into the deployment's current file, together with those of their
+     * dependencies that the deployment lacks. The result is the next revision, so the history shows what runs.
+     */
+    static DeployRequest only(
+            ClusterState state, DeploymentSpec file, String text, Revision given, Set<String> entries) {
+        Revision last = Optional.ofNullable(Revision.all(state, file.name()).lastEntry())
+                .map(Map.Entry::getValue)
+                .orElse(null);
+        MergedFile merged = MergedFile.of(
+                given.file(), text, last == null ? null : last.file(), last == null ? null : last.text(), entries);
+        Map<String, Integer> counts = new TreeMap<>(last == null ? Map.of() : last.counts());
+        counts.keySet().removeAll(merged.taken());
+        DeployOverrides overrides = last != null
+                        && given.overridesOrNone().ports().isEmpty()
+                        && (given.overridesOrNone().cloned() == null
+                                || !given.overridesOrNone().cloned().confines())
+                ? last.overrides()
+                : given.overrides();
+        Revision next = Revision.of(
+                        given.file().replaceFirst("\\.json$", ".json.yaml"),
+                        merged.text(),
+                        counts,
+                        given.note() + ", only " + String.join(", ", new TreeSet<>(entries)),
+                        given.prune(),
+                        given.freshDisks())
+                .overriding(overrides)
+                .withImages(last == null ? null : last.images());
+        DeploymentSpec spec = SpecParser.parse(next.file(), merged.text(), counts, next.overridesOrNone());
+        Set<String> groups =
+                merged.taken().stream().map(spec.prefix()::concat).collect(Collectors.toCollection(HashSet::new));
+        groups.addAll(spec.vms().stream()
+                .filter(vm -> groups.contains(vm.replicaGroup()))
+                .flatMap(vm -> vm.extras().shares().stream())
+                .map(SharedMount::server)
+                .toList());
+        return new DeployRequest(spec, next, null, groups, groups, Resolved::forSomeEntries);
+    }
+}

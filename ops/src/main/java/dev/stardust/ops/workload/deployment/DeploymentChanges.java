@@ -1,0 +1,153 @@
+package dev.stardust.ops.workload.deployment;
+
+import dev.stardust.cluster.kv.Change;
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.api.Job;
+import dev.stardust.ops.api.input.Names;
+import dev.stardust.ops.compose.Binds;
+import dev.stardust.ops.resource.Deployments.Limits;
+import dev.stardust.ops.resource.Deployments.Plan;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.Quota;
+import dev.stardust.vm.state.Revision;
+import dev.stardust.vm.state.RolloutEntry;
+import dev.stardust.vm.state.StateCache;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+
+/** Scales, promotes, rolls back and starts an existing deployment, and sets its quota. */
+public record DeploymentChanges(Supplier<StateCache> stateCache, DeploymentService deployments) {
+    private CompletionStage<NavigableMap<Integer, Revision>> history(String name) {
+        return stateCache.get().current().thenApply(state -> {
+            state.require(Kind.DEPLOYMENTS, "deployment", name);
+            NavigableMap<Integer, Revision> all = Revision.all(state, name);
+            if (all.isEmpty()) {
+                throw new ClusterException(
+                        ErrorCode.REFUSED,
+                        "deployment " + name
+                                + " has no stored file, because an older Stardust deployed it: run 'stardust deploy FILE'"
+                                + " once more");
+            }
+            return all;
+        });
+    }
+
+    public CompletionStage<Plan> scale(String name, Map<String, Integer> counts, Job job) {
+        if (counts == null || counts.isEmpty() || counts.values().stream().anyMatch(Objects::isNull)) {
+            throw new ClusterException(
+                    ErrorCode.USAGE, "the request needs the field 'counts', with a replica count for each name");
+        }
+        return history(name).thenCompose(all -> {
+            Revision last = all.lastEntry().getValue();
+            Map<String, Integer> both = new TreeMap<>(last.counts());
+            both.putAll(counts);
+            return redeploy(
+                    last,
+                    both,
+                    counts.keySet(),
+                    "scale to " + new TreeMap<>(counts).toString().replaceAll("[{}]", ""),
+                    job);
+        });
+    }
+
+    public CompletionStage<Plan> promote(String name, Job job) {
+        return history(name).thenCompose(all -> {
+            return deployments.starter().release(name, false, job::partial);
+        });
+    }
+
+    public CompletionStage<Plan> start(String name, Job job) {
+        return history(name).thenCompose(all -> {
+            Revision last = all.lastEntry().getValue();
+            return deployments.start(
+                    Revision.of(last.file(), last.text(), last.counts(), "start", false, Set.of())
+                            .overriding(last.overrides())
+                            .withImages(last.images()),
+                    job);
+        });
+    }
+
+    public CompletionStage<Plan> rollBack(String name, Integer number, Job job) {
+        return history(name).thenCompose(all -> {
+            if (number == null
+                    && RolloutEntry.held(stateCache.get().now(), name).isPresent()) {
+                return deployments.starter().release(name, true, job::partial);
+            }
+            Integer wanted = number == null ? previousRevision(all) : number;
+            if (wanted == null || !all.containsKey(wanted)) {
+                throw new ClusterException(
+                        ErrorCode.NOT_FOUND,
+                        "deployment " + name + " has no " + (number == null ? "earlier revision" : "revision " + number)
+                                + ": see 'stardust deployment history " + name + "'");
+            }
+            requireSameBinds(all.get(wanted), all.lastEntry().getValue(), wanted);
+            return redeploy(all.get(wanted), all.get(wanted).counts(), Set.of(), "rollback to " + wanted, job);
+        });
+    }
+
+    private static void requireSameBinds(Revision wanted, Revision current, int number) {
+        if (current.packed() != null && !Binds.rememberedIn(wanted.text()).equals(Binds.rememberedIn(current.text()))) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "cannot roll back to revision " + number
+                            + ": it was deployed with other --binds, so its services would see outdated files. Deploy the earlier Compose file instead");
+        }
+        if (current.packed() != null) {
+            Binds.revertedBy(wanted.text(), current.text()).ifPresent(path -> {
+                throw new ClusterException(
+                        ErrorCode.CONFLICT,
+                        "cannot roll back to revision " + number + ": it lacks the volume that has replaced " + path
+                                + ", so its services would see outdated files. Deploy the earlier Compose file instead");
+            });
+        }
+    }
+
+    /**
+     * Returns the latest revision that differs from the current one, or null. A rolled-back update repeats a revision.
+     */
+    static Integer previousRevision(NavigableMap<Integer, Revision> all) {
+        Revision now = all.lastEntry().getValue();
+        return all.descendingMap().entrySet().stream()
+                .filter(old -> !old.getValue().describesSameVms(now))
+                .map(Map.Entry::getKey)
+                .findFirst()
+                .orElse(null);
+    }
+
+    private CompletionStage<Plan> redeploy(
+            Revision file, Map<String, Integer> counts, Set<String> scaled, String note, Job job) {
+        return deployments.deployAgain(
+                Revision.of(file.file(), file.text(), counts, note, true, Set.of())
+                        .overriding(file.overrides())
+                        .withImages(file.images()),
+                scaled,
+                job);
+    }
+
+    public CompletionStage<Limits> setQuota(String name, Limits wanted) {
+        Names.require("a deployment", name);
+        if ((wanted.vms() != null && wanted.vms() < 0) || (wanted.memoryMib() != null && wanted.memoryMib() < 0)) {
+            throw new ClusterException(
+                    ErrorCode.USAGE, "a quota cannot be negative: use a positive number, or 0 for no limit");
+        }
+        return stateCache.get().change("setting the quota of " + name, state -> {
+            Quota before = state.find(Kind.QUOTAS, name).orElse(new Quota(0, 0));
+            Quota quota = new Quota(
+                    Objects.requireNonNullElse(wanted.vms(), before.vms()),
+                    Objects.requireNonNullElse(wanted.memoryMib(), before.memoryMib()));
+            Op write = quota.equals(new Quota(0, 0)) ? Kind.QUOTAS.delete(name) : Kind.QUOTAS.put(name, quota);
+            return new Change<>(
+                    List.of(state.unchanged(Kind.QUOTAS, name)),
+                    quota.equals(before) ? List.of() : List.of(write),
+                    DeploymentViews.limits(quota));
+        });
+    }
+}

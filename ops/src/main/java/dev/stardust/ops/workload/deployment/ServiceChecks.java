@@ -1,0 +1,166 @@
+package dev.stardust.ops.workload.deployment;
+
+import dev.stardust.chunk.ring.AsyncPermits;
+import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.membership.Hosts;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.resource.Deployments.Change;
+import dev.stardust.ops.resource.Deployments.Plan;
+import dev.stardust.ops.resource.Vms;
+import dev.stardust.scheduler.deploy.HealthGate;
+import dev.stardust.scheduler.deploy.LastOutput;
+import dev.stardust.scheduler.deploy.StartGate;
+import dev.stardust.scheduler.request.VmChange;
+import dev.stardust.vm.host.HostClient;
+import dev.stardust.vm.host.VmReply;
+import dev.stardust.vm.host.VmView;
+import dev.stardust.vm.spec.Startup;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.Placement;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.Revision;
+import dev.stardust.vm.state.StateCache;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+
+/** Checks after a deploy that its services have stayed up, and on request waits until they are healthy. */
+public record ServiceChecks(Supplier<StateCache> stateCache, Supplier<HostClient> hostClient) {
+    private static final Duration POLL = Duration.ofMillis(500);
+
+    /** How long a service must stay up and healthy when the caller waits for that. */
+    private static final int STABLE_S = 5;
+
+    private static final int MAX_REPORTED = 10;
+    private static final int MAX_OPEN_REQUESTS = 500;
+
+    /** Fails if a service has crashed and is not going to restart. */
+    CompletionStage<Plan> requireUp(Plan done, long elapsedMs) {
+        List<Vms.Vm> services = services(done).stream()
+                .filter(vm -> StartGate.applies(specOf(vm)))
+                .toList();
+        boolean untouched = restarted(done).isEmpty()
+                && services.stream().allMatch(vm -> vm.uptimeMs() != null && vm.uptimeMs() > elapsedMs);
+        return untouched || services.isEmpty()
+                ? CompletableFuture.completedStage(done)
+                : Hosts.later(
+                        StartGate.SETTLE,
+                        () -> check(done, services, vm -> crashOf(vm, nowMs() + StartGate.SHUTDOWN.toMillis())));
+    }
+
+    private CompletionStage<Optional<String>> crashOf(Vms.Vm vm, long deadlineMs) {
+        return look(vm).thenCompose(view -> view.filter(StartGate::isExiting).isPresent() && nowMs() < deadlineMs
+                ? Hosts.later(POLL, () -> crashOf(vm, deadlineMs))
+                : CompletableFuture.completedStage(view.flatMap(StartGate::crash)));
+    }
+
+    private static Set<String> restarted(Plan done) {
+        return done.changes().stream()
+                .filter(change -> !change.change().equals(VmChange.Kind.SAME.label())
+                        && !change.change().equals("live"))
+                .map(Change::vm)
+                .collect(Collectors.toSet());
+    }
+
+    /** Completes once every service has been up and healthy for a while. Fails if one crashes or is unhealthy. */
+    public CompletionStage<Plan> awaitHealthy(Plan done) {
+        Set<String> restarted = restarted(done);
+        return check(done, services(done), vm -> {
+            int restarts = restarted.contains(vm.name()) || vm.restarts() == null ? 0 : vm.restarts();
+            CompletableFuture<Optional<String>> result = new CompletableFuture<>();
+            poll(vm, HealthGate.untilVerdict(specOf(vm), StartGate.BOOT_S, STABLE_S, nowMs(), restarts), result);
+            return result;
+        });
+    }
+
+    private void poll(Vms.Vm vm, HealthGate gate, CompletableFuture<Optional<String>> result) {
+        look(vm).whenComplete((view, failure) -> {
+            VmView seen = failure == null ? view.orElse(null) : null;
+            Optional<VmReply> verdict = seen != null && StartGate.hasCompleted(seen) && !seen.toRun()
+                    ? Optional.of(VmReply.done(vm.name()))
+                    : gate.observe(seen, nowMs());
+            verdict.ifPresentOrElse(
+                    reply -> result.complete(reply.ok() ? Optional.empty() : Optional.of(reply.message())),
+                    () -> Background.shared().after("deploy-wait", POLL.toMillis(), () -> poll(vm, gate, result)));
+        });
+    }
+
+    private List<Vms.Vm> services(Plan done) {
+        ClusterState state = stateCache.get().now();
+        Set<String> left = done.changes().stream()
+                .filter(change -> Set.of(VmChange.Kind.GONE.label(), VmChange.Kind.STOP.label())
+                        .contains(change.change()))
+                .map(Change::vm)
+                .collect(Collectors.toSet());
+        Map.Entry<Integer, Revision> last = done.changes().isEmpty()
+                ? Revision.all(state, done.deployment()).lastEntry()
+                : null;
+        Predicate<String> wanted =
+                last == null ? vm -> !left.contains(vm) : last.getValue().vmNames();
+        return done.vms().stream()
+                .filter(vm -> wanted.test(vm.name())
+                        && state.find(Kind.VMS, vm.name())
+                                .filter(entry -> !entry.ruled().has(Startup.Role.JOB))
+                                .isPresent())
+                .toList();
+    }
+
+    private ResolvedSpec specOf(Vms.Vm vm) {
+        return stateCache.get().now().require(Kind.VMS, "VM", vm.name()).spec();
+    }
+
+    private String hostOf(Vms.Vm vm) {
+        return stateCache
+                .get()
+                .now()
+                .find(Kind.PLACEMENTS, vm.name())
+                .map(Placement::host)
+                .orElse(vm.hostId());
+    }
+
+    private CompletionStage<Optional<VmView>> look(Vms.Vm vm) {
+        return hostClient.get().look(hostOf(vm), vm.name());
+    }
+
+    /** @param problem returns why a VM has failed, or empty */
+    private CompletionStage<Plan> check(
+            Plan done, List<Vms.Vm> services, Function<Vms.Vm, CompletionStage<Optional<String>>> problem) {
+        AsyncPermits permits = new AsyncPermits(MAX_OPEN_REQUESTS);
+        List<CompletableFuture<Optional<String>>> all = services.stream()
+                .map(vm -> permits.run(() -> Hosts.later(Duration.ZERO, () -> problem.apply(vm)
+                                .thenCompose(why -> why.isEmpty()
+                                        ? CompletableFuture.completedStage(why)
+                                        : LastOutput.of(hostClient.get(), hostOf(vm), vm.name())
+                                                .thenApply(
+                                                        output -> Optional.of(vm.name() + ": " + why.get() + output)))))
+                        .toCompletableFuture())
+                .toList();
+        return CompletableFuture.allOf(all.toArray(CompletableFuture[]::new)).thenApply(finished -> {
+            List<String> failures =
+                    all.stream().flatMap(each -> each.join().stream()).toList();
+            if (!failures.isEmpty()) {
+                throw new ClusterException(
+                        ErrorCode.REFUSED,
+                        failures.stream().limit(MAX_REPORTED).collect(Collectors.joining("\n"))
+                                + "\nthe changes were applied, but " + failures.size() + " of " + services.size()
+                                + " VMs do not run as they should: fix the cause, and deploy again");
+            }
+            return done;
+        });
+    }
+
+    private static long nowMs() {
+        return TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
+    }
+}

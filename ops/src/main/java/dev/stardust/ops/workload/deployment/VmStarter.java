@@ -1,0 +1,324 @@
+package dev.stardust.ops.workload.deployment;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.retry.Retry;
+import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.ops.api.FileExecutor;
+import dev.stardust.ops.api.Job;
+import dev.stardust.ops.api.input.SpecParser;
+import dev.stardust.ops.api.rights.SpecRights;
+import dev.stardust.ops.resource.Deployments.Change;
+import dev.stardust.ops.resource.Deployments.Plan;
+import dev.stardust.ops.resource.Vms;
+import dev.stardust.ops.workload.vm.VmService;
+import dev.stardust.scheduler.actor.SchedulerClient;
+import dev.stardust.scheduler.deploy.Replacement;
+import dev.stardust.scheduler.placement.VolumeGroup;
+import dev.stardust.scheduler.request.DeployOptions;
+import dev.stardust.scheduler.rollout.Promote;
+import dev.stardust.scheduler.snapshot.SnapshotCoordinator;
+import dev.stardust.vm.host.HostClient;
+import dev.stardust.vm.spec.DeployOverrides;
+import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.spec.RunPolicy;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.HostEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.Revision;
+import dev.stardust.vm.state.RolloutEntry;
+import dev.stardust.vm.state.SecretReferences;
+import dev.stardust.vm.state.SnapshotEntry;
+import dev.stardust.vm.state.StateCache;
+import dev.stardust.vm.state.VmEntry;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
+import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** Submits VMs to the scheduler, which creates or replaces them. Each returned stage completes when the VMs have started. */
+public record VmStarter(
+        Supplier<StateCache> stateCache,
+        Supplier<HostClient> hostClient,
+        Supplier<SchedulerClient> leader,
+        Supplier<SnapshotCoordinator> snapshots,
+        Supplier<FileExecutor> io,
+        SpecResolver resolver,
+        VmService vms) {
+    private static final String RUN_MEMORY = "128MiB";
+
+    /** The executor of a replaced deploy notices that at its next poll or response. */
+    private static final RetryPolicy REPLACING = RetryPolicy.everyMs(300).withinSeconds(120);
+
+    public ServiceChecks checks() {
+        return new ServiceChecks(stateCache, hostClient);
+    }
+
+    /**
+     * Runs one VM. The request has the fields of an entry of {@code vms}, plus {@code host}, {@code remove} and {@code disconnected}. With {@code service}, it is a {@link OneOffVm}.
+     *
+     * @param moment an unregistered snapshot to start from, or null
+     */
+    public CompletionStage<Plan> run(JsonNode request, SnapshotEntry moment, Job job) {
+        if (!request.isObject()) {
+            throw new ClusterException(
+                    ErrorCode.USAGE, "the request body must be a JSON object that has at least the VM's name");
+        }
+        ObjectNode vm = request.deepCopy();
+        String host = vm.path("host").asText("");
+        vm.remove("host");
+        boolean passes = vm.path("remove").asBoolean();
+        vm.remove("remove");
+        boolean disconnected = vm.path("disconnected").asBoolean();
+        vm.remove("disconnected");
+        if (vm.has("service")) {
+            return runService(vm, host, passes, job);
+        }
+        if (!vm.has("memory") && !vm.has("base")) {
+            vm.put("memory", RUN_MEMORY);
+        }
+        if (moment == null && !vm.has("base")) {
+            return run(vm, host, passes, null, job);
+        }
+        return stateCache.get().current().thenCompose(state -> {
+            Optional.ofNullable(moment)
+                    .or(() -> state.find(Kind.SNAPSHOTS, vm.path("base").asText()))
+                    .ifPresent(source -> {
+                        if (disconnected) {
+                            CopyNetworks.requireNone(source.spec());
+                        }
+                        CopyNetworks.complete(state, vm, source.spec());
+                    });
+            return run(vm, host, passes, moment, job);
+        });
+    }
+
+    private CompletionStage<Plan> runService(ObjectNode request, String host, boolean passes, Job job) {
+        return stateCache
+                .get()
+                .current()
+                .thenCompose(state -> {
+                    OneOffVm vm = OneOffVm.of(state, request, job.caller());
+                    return vms.list()
+                            .thenApply(all -> new DeploymentSpec(vm.deployment(), List.of(vm.spec(all))))
+                            .thenCompose(spec ->
+                                    resolver.resolved(spec, "", vm.hostOr(host), null, vm.revision(), job.caller()));
+                })
+                .thenCompose(wanted -> submit(
+                        "",
+                        new Resolved(
+                                wanted.clusterState(),
+                                wanted.vms().stream()
+                                        .map(entry -> passes ? entry.thatPasses() : entry)
+                                        .toList()),
+                        DeployOptions.CAREFUL,
+                        job::partial));
+    }
+
+    private CompletionStage<Plan> run(ObjectNode vm, String host, boolean passes, SnapshotEntry moment, Job job) {
+        DeploymentSpec spec = SpecParser.parseOne(
+                vm, DeployOverrides.NONE.withNetwork(job.caller().defaultNetwork()));
+        if (spec.vms().get(0).rules().schedule() != null) {
+            throw new ClusterException(
+                    ErrorCode.USAGE, "only a job of a deployment can have a schedule: use a deployment file");
+        }
+        if (passes && spec.vms().get(0).rules().restart() != RunPolicy.Restart.NEVER) {
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    "--rm and --restart cannot be combined: a VM is either removed or restarted when it exits");
+        }
+        return resolver.resolved(spec, "", host, moment, job.caller())
+                .thenApply(wanted -> {
+                    String base = spec.vms().get(0).base();
+                    SnapshotEntry source = moment != null || base == null
+                            ? moment
+                            : wanted.clusterState().all(Kind.SNAPSHOTS).get(base);
+                    if (base != null) {
+                        wanted.vms()
+                                .forEach(entry -> CopyNetworks.requireOwnName(
+                                        wanted.clusterState(),
+                                        entry.spec().name(),
+                                        entry.spec().networks()));
+                    }
+                    return new Resolved(
+                            wanted.clusterState(),
+                            wanted.vms().stream()
+                                    .map(entry -> passes ? entry.thatPasses() : entry)
+                                    .map(entry -> source == null ? entry : source.inheritedBy(entry, vm::has))
+                                    .toList());
+                })
+                .thenCompose(wanted -> submit("", wanted, DeployOptions.CAREFUL, job::partial));
+    }
+
+    /** Starts or recreates individual VMs without deploying a file. */
+    public CompletionStage<Plan> start(ClusterState state, List<VmEntry> wanted, DeployOptions options, Job job) {
+        wanted.forEach(vm -> SpecRights.require(job.caller(), vm.spec()));
+        if (!options.back()) {
+            return submit("", new Resolved(state, wanted), options, job::partial);
+        }
+        return CompletableFuture.supplyAsync(
+                        () -> wanted.stream()
+                                .map(resolver.disks()::atCurrentSize)
+                                .toList(),
+                        io.get())
+                .thenCompose(sized -> submit("", new Resolved(state, sized), options, job::partial));
+    }
+
+    CompletionStage<Plan> submit(String deployment, Resolved wanted, DeployOptions options, Consumer<Plan> listener) {
+        for (VmEntry vm : options.back() ? List.<VmEntry>of() : wanted.vms()) {
+            SecretReferences.firstMissing(wanted.clusterState(), vm.spec()).ifPresent(use -> {
+                throw new ClusterException(
+                        ErrorCode.NOT_FOUND,
+                        "VM " + vm.spec().name() + " needs the secret " + use.key()
+                                + ", but the cluster does not have that version: remove the version from the file, or deploy the Compose file again");
+            });
+        }
+        List<VmEntry> standalone = deployment.isEmpty() && !options.back() ? wanted.vms() : List.of();
+        return RestoredVms.removeReplaced(
+                        hostClient.get(), leader.get(), snapshots.get(), wanted.clusterState(), standalone)
+                .thenCompose(
+                        removed -> decide(new PreparedDeploy(deployment, wanted.vms(), options), REPLACING.start()))
+                .thenCompose(decision -> follow(
+                        SpecResolver.describe(
+                                wanted, deployment, decision.decided().changes()),
+                        decision,
+                        listener));
+    }
+
+    /** A changed file takes the place of a deploy in progress, once the leader has found it valid. */
+    private CompletionStage<SchedulerClient.Decision> decide(PreparedDeploy deploy, Retry retry) {
+        String deployment = deploy.deployment();
+        DeployOptions options = deploy.options();
+        return deploy.submitTo(leader.get()).exceptionallyCompose(failure -> {
+            boolean replaces = Causes.of(failure) instanceof ClusterException e
+                    && e.code() == ErrorCode.CONFLICT
+                    && options.replacesStuck()
+                    && Replacement.isDue(stateCache.get().now(), deployment, options.revision());
+            if (!replaces) {
+                return CompletableFuture.failedStage(failure);
+            }
+            // Fails if the conflict is in the file itself, which must not halt the deploy.
+            deploy.dryRun(stateCache.get().now());
+            return stateCache
+                    .get()
+                    .change(
+                            "halting the deploy of " + deployment,
+                            state -> Replacement.halting(state, deployment, options.revision()))
+                    .thenCompose(halted ->
+                            retry.later(() -> decide(deploy, retry), () -> CompletableFuture.failedStage(failure)));
+        });
+    }
+
+    /** Promotes a held update, or rolls it back. */
+    CompletionStage<Plan> release(String deployment, boolean back, Consumer<Plan> listener) {
+        return leader.get()
+                .decide("continuing the update of " + deployment, replyTo -> new Promote(deployment, back, replyTo))
+                .thenCompose(decision -> follow(new Plan(deployment, List.of(), null, null, null), decision, listener));
+    }
+
+    private CompletionStage<Plan> follow(Plan accepted, SchedulerClient.Decision decision, Consumer<Plan> listener) {
+        String deployment = accepted.deployment();
+        listener.accept(accepted);
+        long startNs = System.nanoTime();
+        AtomicReference<List<String>> news = new AtomicReference<>();
+        return leader.get()
+                .follow(
+                        decision,
+                        progress -> {
+                            news.set(
+                                    progress.message().isEmpty()
+                                            ? null
+                                            : progress.message().lines().toList());
+                            listener.accept(new Plan(
+                                    deployment,
+                                    accepted.changes(),
+                                    progress.done(),
+                                    progress.total(),
+                                    null,
+                                    null,
+                                    news.get()));
+                        },
+                        () -> isStored(deployment, decision.decided().id()))
+                .thenCompose(done -> vms.list())
+                .thenApply(all -> withVms(accepted, all, withSurplus(deployment, withHold(deployment, news.get()))))
+                .thenCompose(plan -> deployment.isEmpty()
+                        ? CompletableFuture.completedStage(plan)
+                        : checks().requireUp(plan, TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNs)));
+    }
+
+    /** Adds a line for each VM that is no longer wanted, but keeps its successor from failing over. */
+    private List<String> withSurplus(String deployment, List<String> news) {
+        ClusterState state = stateCache.get().now();
+        Map.Entry<Integer, Revision> last =
+                deployment.isEmpty() ? null : Revision.all(state, deployment).lastEntry();
+        List<String> sharing = last == null
+                ? List.of()
+                : state.index().vmsOf(deployment).stream()
+                        .filter(vm -> !state.allHaveLevel(HostEntry.SAFE_DEFAULTS_LEVEL)
+                                || VolumeGroup.whyCannotFollow(state.vms().get(vm))
+                                        .isPresent())
+                        .filter(vm -> state.vms().get(vm).spec().extras().volumes().stream()
+                                .anyMatch(volume -> volume.replicated() != null
+                                        && state.usersOf(volume.name()).size() > 1))
+                        .toList();
+        return sharing.isEmpty()
+                ? news
+                : Stream.concat(
+                                Stream.ofNullable(news).flatMap(List::stream),
+                                sharing.stream()
+                                        .filter(last.getValue().vmNames().negate())
+                                        .map(vm -> "warning: the VM that has taken over a volume of " + vm
+                                                + " cannot fail over until you run 'stardust rm " + vm + "'"))
+                        .toList();
+    }
+
+    private List<String> withHold(String deployment, List<String> news) {
+        boolean held = RolloutEntry.held(stateCache.get().now(), deployment).isPresent();
+        return !held
+                ? news
+                : Stream.concat(
+                                Stream.ofNullable(news).flatMap(List::stream),
+                                Stream.of(
+                                        "the update is held after its canaries: continue with 'stardust deployment promote "
+                                                + deployment + "', or undo it with 'stardust deployment rollback "
+                                                + deployment + "'"))
+                        .toList();
+    }
+
+    private boolean isStored(String deployment, String id) {
+        return stateCache
+                .get()
+                .now()
+                .find(Kind.ROLLOUTS, deployment)
+                .filter(rollout -> rollout.active() && rollout.id().equals(id))
+                .isPresent();
+    }
+
+    /** Adds the final state of the file's VMs, and the last rolling-update steps, which no partial result contained. */
+    private static Plan withVms(Plan accepted, Vms.Vm[] all, List<String> news) {
+        Set<String> names = accepted.changes().stream().map(Change::vm).collect(Collectors.toSet());
+        return new Plan(
+                accepted.deployment(),
+                accepted.changes(),
+                null,
+                null,
+                Stream.of(all)
+                        .filter(vm -> names.isEmpty()
+                                ? vm.deployment().equals(accepted.deployment())
+                                : names.contains(vm.name()))
+                        .toList(),
+                null,
+                news);
+    }
+}

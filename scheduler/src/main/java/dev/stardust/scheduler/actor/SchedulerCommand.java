@@ -1,4 +1,0 @@
-package dev.stardust.scheduler.actor;
-
-/** A message to the scheduler. */
-public interface SchedulerCommand {}

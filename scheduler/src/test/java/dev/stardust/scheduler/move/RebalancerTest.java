@@ -1,0 +1,49 @@
+package dev.stardust.scheduler.move;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.cluster.kv.Op;
+import dev.stardust.migration.core.Attempt;
+import dev.stardust.scheduler.TestCluster;
+import dev.stardust.scheduler.request.RequestPlan;
+import dev.stardust.vm.state.ArrivalEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.MoveEntry;
+import dev.stardust.vm.state.Placement;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+
+class RebalancerTest {
+    private final TestCluster cluster = new TestCluster()
+            .host("a", 2, 1024)
+            .host("b", 2, 1024)
+            .host("c", 2, 1024)
+            .vm("x", "a", 64)
+            .vm("y", "c", 64);
+
+    @Test
+    void aMoveOccupiesOnlyItsTwoHosts() {
+        assertEquals(Set.of(), Rebalancer.busyHosts(cluster.clusterState()));
+        cluster.write(new MoveEntry("m", "b", null).reserve("x").toArray(Op[]::new));
+        assertEquals(Set.of("a", "b"), Rebalancer.busyHosts(cluster.clusterState()));
+    }
+
+    @Test
+    void onlyAnAutomaticMoveKeepsAVmInPlaceForAnHour() {
+        Move move = new Move(new Attempt("m", "x", "a", "b", 1), "for a reason", null, null);
+        assertFalse(hasMovedRecently(move.plan(cluster.clusterState())));
+        cluster.write(Kind.PLACEMENTS.put("x", new Placement("a", 1)), Kind.BOOKINGS.delete("x"));
+        assertTrue(hasMovedRecently(new RebalanceMove(move).plan(cluster.clusterState())));
+        long longAgoMs = System.currentTimeMillis() - TimeUnit.MINUTES.toMillis(61);
+        cluster.write(Kind.ARRIVALS.put("x", new ArrivalEntry(2, "", null, longAgoMs, null, null)));
+        assertFalse(Rebalancer.hasMovedRecently(cluster.clusterState(), "x"));
+    }
+
+    private boolean hasMovedRecently(RequestPlan move) {
+        cluster.write(move.change().then().toArray(Op[]::new)).write(Kind.PLACEMENTS.put("x", new Placement("b", 2)));
+        return Rebalancer.hasMovedRecently(cluster.clusterState(), "x");
+    }
+}

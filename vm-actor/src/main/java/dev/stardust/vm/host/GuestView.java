@@ -1,0 +1,30 @@
+package dev.stardust.vm.host;
+
+import com.fasterxml.jackson.annotation.JsonInclude;
+
+/**
+ * The readiness and health of a VM's guest, as its host sees them.
+ *
+ * @param ready whether the guest agent responds
+ * @param health "starting", "healthy" or "unhealthy"; empty for a VM without a health check
+ * @param started whether the guest is set up and its main command has started; may be null
+ * @param problem the result and output of the last health check while the guest is unhealthy, otherwise null
+ */
+public record GuestView(
+        boolean ready,
+        String health,
+        @JsonInclude(JsonInclude.Include.NON_NULL) Boolean started,
+        @JsonInclude(JsonInclude.Include.NON_NULL) String problem) {
+    /** The status of a guest about which nothing is known. */
+    public static final GuestView NONE = new GuestView(false, "");
+
+    /** Creates a view with only the readiness and the health. */
+    public GuestView(boolean ready, String health) {
+        this(ready, health, null, null);
+    }
+
+    /** Returns why the guest is unhealthy. */
+    public String whyUnhealthy() {
+        return "its health check is failing" + (problem == null ? "" : ": " + problem);
+    }
+}

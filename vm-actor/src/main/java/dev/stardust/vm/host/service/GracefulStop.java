@@ -1,0 +1,72 @@
+package dev.stardust.vm.host.service;
+
+import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.vm.host.HostActor;
+import dev.stardust.vm.host.HostClient;
+import dev.stardust.vm.host.StopCause;
+import dev.stardust.vm.host.VmReply;
+import dev.stardust.vm.host.VmState;
+import dev.stardust.vm.spec.GuestSetup;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.HostEntry;
+import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.storage.HostTasks.Subject;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+
+/**
+ * Requests the graceful stop of a VM with a chosen grace period. The VM's host asks the guest to shut down, waits, and
+ * then powers the VM off: see {@link HostActor.Verb#END}.
+ *
+ * @param timeS the grace period in seconds, or null for the VM's own setting
+ */
+public record GracefulStop(HostClient desk, ClusterState clusterState, String vm, Integer timeS, StopCause cause) {
+    /** How long a guest with the agent may take to flush its disks and power off, after the grace period. */
+    public static final Duration FLUSH_TIME = Duration.ofSeconds(10);
+
+    /** How long the host may be without progress, in addition to the time that the guest gets. */
+    private static final Duration HOST_TIMEOUT = Duration.ofSeconds(60);
+
+    /** Returns how long the main command may take to exit, or a guest without the agent to shut down. */
+    public static Duration gracePeriod(ResolvedSpec spec, Integer timeS) {
+        GuestSetup setup =
+                spec.workload() == null ? GuestSetup.NONE : spec.workload().guest();
+        return Duration.ofSeconds(timeS == null ? setup.patienceS() : timeS);
+    }
+
+    /** Completes when the VM has stopped, or with the host's refusal. Fails if the host is unreachable. */
+    public CompletionStage<VmReply> send() {
+        String host = clusterState.requireAlive(vm);
+        Duration limit = gracePeriod(clusterState.vms().get(vm).spec(), timeS).plus(FLUSH_TIME);
+        return clusterState.hosts().get(host).level() >= HostEntry.GRACEFUL_STOP_LEVEL
+                ? ask(host, HostActor.Verb.END, limit)
+                : stopOnOlderHost(host, limit);
+    }
+
+    /** For {@code END}, a host of 0.4 ignores the grace period of the request, and loses the command's exit code. */
+    private CompletionStage<VmReply> stopOnOlderHost(String host, Duration limit) {
+        return ask(host, HostActor.Verb.SHUT_DOWN, Duration.ZERO).thenCompose(asked -> {
+            if (!asked.ok() && asked.code() != ErrorCode.REFUSED) {
+                return CompletableFuture.completedStage(asked);
+            }
+            // A guest that has refused may be flushing its disks already.
+            VmState[] busy =
+                    asked.ok() ? new VmState[] {VmState.RUNNING, VmState.STOPPING} : new VmState[] {VmState.STOPPING};
+            return RetryPolicy.POLL
+                    .within(limit)
+                    .start()
+                    .repeatUntil(view -> view.filter(seen -> seen.in(busy)).isEmpty(), () -> desk.find(host, vm))
+                    .thenCompose(last -> ask(host, HostActor.Verb.STOP, Duration.ZERO));
+        });
+    }
+
+    private CompletionStage<VmReply> ask(String host, HostActor.Verb verb, Duration guestTime) {
+        return new LongRequests(desk, clusterState, host, Subject.ofVm(vm))
+                .ask(
+                        HOST_TIMEOUT.plus(guestTime),
+                        "stopping VM " + vm,
+                        replyTo -> new HostActor.LifecycleRequest(vm, verb, timeS, cause, replyTo));
+    }
+}

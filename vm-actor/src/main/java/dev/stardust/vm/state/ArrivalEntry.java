@@ -1,0 +1,46 @@
+package dev.stardust.vm.state;
+
+import dev.stardust.cluster.kv.Change;
+import java.util.List;
+
+/**
+ * Records why a VM moved to its current host, under the cluster state key {@code arrivals/VM}. It is valid while the
+ * VM's placement has the same epoch.
+ *
+ * @param why the reason, as shown to the user
+ * @param woken true if a user has woken or started the VM since the migration began, so that it must not return to sleep; else null
+ * @param rebalancedAtMs when automatic rebalancing began the move, in milliseconds since 1970; null for other moves
+ * @param from the id of the host that the VM migrated live from, or null
+ * @param leftAtMs when that migration began, or null
+ */
+public record ArrivalEntry(long epoch, String why, Boolean woken, Long rebalancedAtMs, String from, Long leftAtMs) {
+
+    /** Creates the entry of a VM that no user has woken. */
+    public ArrivalEntry(long epoch, String why) {
+        this(epoch, why, null, null, null, null);
+    }
+
+    /** Whether a user has woken a VM since its last migration began. */
+    public static boolean wasWoken(ClusterState state, String vm) {
+        return state.find(Kind.ARRIVALS, vm).map(ArrivalEntry::woken).isPresent();
+    }
+
+    /** Returns the transaction that records a user's wake request for both hosts of a migration. */
+    public static Change<Void> recordWake(ClusterState state, String vm) {
+        return new Change<>(
+                List.of(state.unchanged(Kind.ARRIVALS, vm)),
+                state.find(Kind.ARRIVALS, vm).stream()
+                        .filter(entry -> entry.woken == null)
+                        .map(entry -> Kind.ARRIVALS.put(
+                                vm,
+                                new ArrivalEntry(
+                                        entry.epoch,
+                                        entry.why,
+                                        true,
+                                        entry.rebalancedAtMs,
+                                        entry.from,
+                                        entry.leftAtMs)))
+                        .toList(),
+                null);
+    }
+}

@@ -1,0 +1,41 @@
+package dev.stardust.vm.host;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import dev.stardust.hypervisor.platform.SerialLog;
+import dev.stardust.vm.host.service.SerialLogs;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import org.agrona.concurrent.UnsafeBuffer;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class TimedLogTest {
+    @Test
+    void eachLineGetsOneTimestampHoweverThePartsAreCut(@TempDir Path vms) throws Exception {
+        SerialLogs logs = new SerialLogs(vms, Runnable::run);
+        Files.createDirectories(logs.file("web").getParent());
+        String text =
+                IntStream.range(0, 30_000).mapToObj(i -> "line " + i + "\n").collect(Collectors.joining());
+        long beforeMs = System.currentTimeMillis();
+        try (SerialLog log = new SerialLog(logs.file("web"))) {
+            log.output(new UnsafeBuffer(text.getBytes(StandardCharsets.UTF_8)), 0, text.length());
+        }
+
+        StringBuilder timed = new StringBuilder();
+        for (LogOutput part = new LogOutput(new byte[0], 0, true, ""); part.more(); ) {
+            part = logs.readTimed("web", part.next()).toCompletableFuture().get();
+            timed.append(new String(part.data(), StandardCharsets.UTF_8));
+        }
+
+        assertEquals(text, timed.toString().replaceAll("(?m)^\\S{24} (?=line)", ""));
+        assertTrue(timed.toString()
+                .lines()
+                .allMatch(line -> Instant.parse(line.substring(0, 24)).toEpochMilli() >= beforeMs));
+    }
+}
