@@ -40,7 +40,7 @@ public record Reference(String registry, String repository, String tag, String d
             throw none(text);
         }
         String path = m.group(1);
-        String registry = kvStoreIn(path);
+        String registry = registryIn(path);
         if (registry != null) {
             path = path.substring(registry.length() + 1);
         }
@@ -60,11 +60,11 @@ public record Reference(String registry, String repository, String tag, String d
 
     /** Returns whether a reference includes a registry. */
     public static boolean hasRegistry(String text) {
-        return kvStoreIn(text) != null;
+        return registryIn(text) != null;
     }
 
     /** The first component is a registry if it is localhost, or contains a dot, a colon or an upper-case letter. */
-    private static String kvStoreIn(String path) {
+    private static String registryIn(String path) {
         int slash = path.indexOf('/');
         String first = slash < 0 ? "" : path.substring(0, slash);
         boolean host = first.contains(".")

@@ -39,7 +39,7 @@ final class ElectionReconnects {
         for (RaftPeer voter : RaftMembers.Membership.of(division.getRaftConf()).voters()) {
             if (!voter.getId().equals(host.selfId())) {
                 // Closing a connection to a silent host takes 3 s.
-                Background.shared().run("registry-reset", () -> rpc.getProxies().resetProxy(voter.getId()));
+                Background.shared().run("kv-reset", () -> rpc.getProxies().resetProxy(voter.getId()));
             }
         }
     }

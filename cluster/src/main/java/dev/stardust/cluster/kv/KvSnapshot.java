@@ -24,7 +24,7 @@ import org.pcollections.TreePSet;
 
 /**
  * Reads and writes Raft snapshot files of the cluster state ({@link KvState}). The layout is in
- * docs/internals/formats-registry.md.
+ * docs/internals/formats-state.md.
  */
 final class KvSnapshot {
 

@@ -125,7 +125,7 @@ final class LeaderClient {
         });
         if (mine[0]) {
             // Closing a connection to a silent host takes 3 s, which would block all other calls.
-            Background.shared().run("registry-reset", () -> rpc.handleException(id, why, true));
+            Background.shared().run("kv-reset", () -> rpc.handleException(id, why, true));
         }
     }
 

@@ -20,7 +20,7 @@ final class LocalView {
 
     private final List<Consumer<List<WatchEvent>>> watches = new CopyOnWriteArrayList<>();
     private final TreeMap<Long, List<CompletableFuture<KvState>>> waiting = new TreeMap<>();
-    private final Lane lane = Background.shared().lane("registry-watch");
+    private final Lane lane = Background.shared().lane("kv-watch");
     private final StateDelay delay;
     private volatile KvState state = KvState.EMPTY;
 

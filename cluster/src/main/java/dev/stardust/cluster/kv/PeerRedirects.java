@@ -37,7 +37,7 @@ final class PeerRedirects {
                     new RaftSettings.Peer(configured.getId().toString(), address)));
             applied.put(configured.getId(), address);
             // Closing a connection to a silent host takes 3 s.
-            Background.shared().run("registry-reset", () -> CloseHelper.quietClose(previous));
+            Background.shared().run("kv-reset", () -> CloseHelper.quietClose(previous));
         } catch (IOException | ReflectiveOperationException e) {
             throw new KvException("cannot connect to peer " + configured.getId() + " at " + address + ": " + e, e);
         }

@@ -52,8 +52,8 @@ public final class RaftKvStore implements KvStore, AutoCloseable {
     private final RaftSettings settings;
     private final StateDelay delay = new StateDelay(StateDelay.CONFIGURED_MS);
     private final LocalView view = new LocalView(delay);
-    private final Lane lane = Background.dedicatedLane("registry-client");
-    private final Lane guard = Background.shared().lane("registry-guard");
+    private final Lane lane = Background.dedicatedLane("kv-client");
+    private final Lane guard = Background.shared().lane("kv-guard");
     private final RaftServerSupervisor host;
     private final LeaderClient caller;
     private final RaftMembers members;

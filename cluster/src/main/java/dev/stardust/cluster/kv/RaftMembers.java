@@ -118,7 +118,7 @@ final class RaftMembers {
 
         return CompletableFuture.supplyAsync(
                 () -> changeBlocking(wanted, deadlineMs, what),
-                Background.shared().executor("registry-members"));
+                Background.shared().executor("kv-members"));
     }
 
     private Membership changeBlocking(UnaryOperator<Membership> wanted, long deadlineMs, String what) {

@@ -21,7 +21,7 @@ final class SnapshotFiles {
     record Loaded(KvState state, TermIndex upTo) {}
 
     private final SimpleStateMachineStorage storage = new SimpleStateMachineStorage();
-    private final Lane lane = Background.shared().lane("registry-snapshot");
+    private final Lane lane = Background.shared().lane("kv-snapshot");
     private final StateCipher cipher;
     private Future<Long> writing;
     private long newest = RaftLog.INVALID_LOG_INDEX;

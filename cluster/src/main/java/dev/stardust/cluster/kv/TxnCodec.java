@@ -11,7 +11,7 @@ import java.util.List;
 
 /**
  * Encodes cluster state transactions as Raft log entries, and their results as replies. The layout is in
- * docs/internals/formats-registry.md.
+ * docs/internals/formats-state.md.
  */
 final class TxnCodec {
     private static final int VERSION = 1;

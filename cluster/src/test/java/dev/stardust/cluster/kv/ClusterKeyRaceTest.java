@@ -33,8 +33,8 @@ class ClusterKeyRaceTest {
         try (TestPeers peers = new TestPeers(directory, 1_000, 30_000)) {
             peers.cluster(3);
             Set<String> hosts = Set.copyOf(peers.running.keySet());
-            peers.running.forEach((id, registry) ->
-                    stores.add(new ClusterKeyStore(registry, id, directory.resolve(id + ".key"), () -> hosts)));
+            peers.running.forEach((id, kvStore) ->
+                    stores.add(new ClusterKeyStore(kvStore, id, directory.resolve(id + ".key"), () -> hosts)));
             wrapped = threads.invokeAll(stores.stream()
                     .<Callable<String>>map(store -> () -> wrap(store))
                     .toList());

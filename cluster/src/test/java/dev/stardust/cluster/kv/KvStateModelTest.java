@@ -58,7 +58,7 @@ class KvStateModelTest {
         for (Txn txn : history) {
             state = state.apply(1, ++index, txn).state();
         }
-        Path file = Files.createTempFile("registry", ".snapshot");
+        Path file = Files.createTempFile("kvStore", ".snapshot");
         KvState copy;
         try {
             KvSnapshot.write(state, file);

@@ -53,14 +53,14 @@ final class MigrationsTest {
 
     private final ActorTestKit kit = ActorTestKit.create(ConfigFactory.empty());
     private final TestProbe<Migrations.Command> target = kit.createTestProbe();
-    private final OneVoter registry = new OneVoter();
+    private final OneVoter kvStore = new OneVoter();
     private final List<WorkerCommand> commands = new CopyOnWriteArrayList<>();
     private ActorRef<Migrations.Command> source;
 
     @BeforeEach
     void handOverToASilentTarget() {
-        registry.write(entering("a"), entering("b"), Kind.PLACEMENTS.put("web", new Placement("a", 1)));
-        source = kit.spawn(Migrations.create("a", registry, this::work, host -> target.ref(), Set::of, LIMITS));
+        kvStore.write(entering("a"), entering("b"), Kind.PLACEMENTS.put("web", new Placement("a", 1)));
+        source = kit.spawn(Migrations.create("a", kvStore, this::work, host -> target.ref(), Set::of, LIMITS));
         source.tell(new Migrations.Migrate(ATTEMPT, "{}", null, kit.system().ignoreRef()));
         await("offer");
         source.tell(PeerWire.of(new PeerMessage.Accepted(ATTEMPT, "session")));
@@ -79,25 +79,25 @@ final class MigrationsTest {
             await("ask");
         }
         assertEquals(new WorkerCommand.Withdraw(ATTEMPT), commands.get(commands.size() - 1));
-        assertTrue(ClusterState.of(registry.now()).mayRunAhead("web"));
+        assertTrue(ClusterState.of(kvStore.now()).mayRunAhead("web"));
 
-        registry.write(Kind.HOSTS.delete("b"));
+        kvStore.write(Kind.HOSTS.delete("b"));
         target.awaitAssert(PATIENCE, () -> {
             assertEquals(new WorkerCommand.ResumeSource(ATTEMPT, 1), commands.get(commands.size() - 1));
             return null;
         });
-        assertEquals(Optional.empty(), ClusterState.of(registry.now()).goingTo("web"));
+        assertEquals(Optional.empty(), ClusterState.of(kvStore.now()).goingTo("web"));
     }
 
     @Test
     void aCopyThatTheTargetMayHaveRunIsNotResumedAfterAFailoverToTheSource() {
-        registry.write(
+        kvStore.write(
                 new Op.Put(
                         MigrationRecord.key("web"),
                         new MigrationRecord(ATTEMPT, MigrationRecord.State.COMMITTED).toJson()),
                 Kind.PLACEMENTS.put("web", new Placement("b", 2)));
         awaitProgress(progress -> progress.phase().equals("RESUMING"));
-        registry.write(Kind.MIGRATIONS.delete("web"), Kind.PLACEMENTS.put("web", new Placement("a", 3)));
+        kvStore.write(Kind.MIGRATIONS.delete("web"), Kind.PLACEMENTS.put("web", new Placement("a", 3)));
         awaitProgress(progress -> progress.outcome().equals("LOST"));
         assertEquals(new WorkerCommand.DiscardSource(ATTEMPT), commands.get(commands.size() - 1));
         assertFalse(commands.stream().anyMatch(WorkerCommand.ResumeSource.class::isInstance));
@@ -105,7 +105,7 @@ final class MigrationsTest {
 
     @Test
     void aRemovedVmIsNotReportedAsLost() {
-        registry.write(Kind.MIGRATIONS.delete("web"), Kind.PLACEMENTS.delete("web"), Kind.HOSTS.delete("b"));
+        kvStore.write(Kind.MIGRATIONS.delete("web"), Kind.PLACEMENTS.delete("web"), Kind.HOSTS.delete("b"));
         awaitProgress(progress ->
                 progress.outcome().equals("ABORTED") && progress.detail().equals("VM web was removed"));
         assertEquals(new WorkerCommand.DiscardSource(ATTEMPT), commands.get(commands.size() - 1));
@@ -123,9 +123,9 @@ final class MigrationsTest {
 
     @Test
     void staleTransactionDoesNotApplyAfterNodeRestart() {
-        Txn open = registry.proposed.get(0);
-        KvState again = applied(registry.before, List.of(entering("a")));
-        assertTrue(registry.before.apply(1, Long.MAX_VALUE, open).result().applied());
+        Txn open = kvStore.proposed.get(0);
+        KvState again = applied(kvStore.before, List.of(entering("a")));
+        assertTrue(kvStore.before.apply(1, Long.MAX_VALUE, open).result().applied());
         assertFalse(again.apply(1, Long.MAX_VALUE, open).result().applied());
     }
 

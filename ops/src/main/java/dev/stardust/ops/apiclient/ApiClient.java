@@ -124,7 +124,7 @@ public final class ApiClient {
         return this;
     }
 
-    /** Makes the client run {@code check} before its first request that changes something, unless that only stops a VM. */
+    /** Makes the client run {@code check} before its first request that changes something. */
     public void checkBeforeChanges(Runnable check) {
         beforeChanges = check;
     }
@@ -161,7 +161,7 @@ public final class ApiClient {
     /** Returns the raw JSON response. For a long-running operation, the response identifies the job. */
     public <Q> JsonNode tree(Operation<Q, ?> operation, Q body, String query, String... words) {
         String path = operation.path();
-        if (operation.audited() && !path.endsWith("stop") && !path.endsWith("/shut-down")) {
+        if (operation.audited()) {
             checkOnce();
         }
         for (String word : words) {

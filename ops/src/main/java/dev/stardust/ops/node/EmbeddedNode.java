@@ -60,7 +60,7 @@ public final class EmbeddedNode implements AutoCloseable {
     }
 
     /** Returns the typed view of the cluster state. */
-    public StateCache stateCache() {
+    public StateCache catalog() {
         return service.member().stateCache();
     }
 

@@ -17,7 +17,7 @@ public final class OldApi {
                 throw new CliException(
                         CliException.REFUSED,
                         "the node at " + client.address()
-                                + " runs Stardust 0.3 or older: stop its VMs with 'stardust stop', then upgrade the node. Until then, use the 'stardust' command of its version");
+                                + " runs Stardust 0.3 or older: stop its VMs with the 'stardust' command of that version, then upgrade the node");
             }
         }
     }

@@ -145,7 +145,7 @@ class EmbeddedNodeTest {
     @Test
     @Order(1)
     void theNameOfAnInterruptedJoinIsListedAndCanBeFreed() throws Exception {
-        HostNames names = new HostNames(one.stateCache());
+        HostNames names = new HostNames(one.catalog());
         await(names.reserve("early", "early-1"));
         assertEquals(List.of("early joining none "), incompleteHosts());
         String why = refusal(two.ask(Nodes.ADMIT, new Nodes.Newcomer("early-2", "early", "127.0.0.1:1", null)));
@@ -253,7 +253,7 @@ class EmbeddedNodeTest {
 
         await(one.ask(Volumes.CREATE, new Volumes.Create("data", "16MiB", "one", null)));
         await(one.ask(Vms.STOP, null, "vm", "undone"));
-        VmEntry vm = await(one.stateCache().current()).vms().get("undone");
+        VmEntry vm = await(one.catalog().current()).vms().get("undone");
         write(Kind.VMS.put(
                 "undone", vm.with(vm.spec().withVolumes(List.of(new VolumeMount("data", "/data", false, 16))))));
         await(one.ask(Volumes.RESET, new Volumes.GoBack(null, true), "volume", "data"));
@@ -281,7 +281,7 @@ class EmbeddedNodeTest {
 
     /** The workers of these nodes have no fence, so the VMs cannot have a failover policy. */
     private static String failoverSource(String vm) throws Exception {
-        return await(one.stateCache().current()).vms().get(vm).at();
+        return await(one.catalog().current()).vms().get(vm).at();
     }
 
     private static Snapshots.Snapshot snapshot(String vm, String name) throws Exception {
@@ -309,7 +309,7 @@ class EmbeddedNodeTest {
     }
 
     private static List<String> incompleteHosts() throws Exception {
-        await(one.stateCache().current());
+        await(one.catalog().current());
         return Stream.of(await(one.ask(Nodes.HOSTS, null)))
                 .filter(host -> !List.of("one", "two").contains(host.name()))
                 .map(host -> String.join(" ", host.name(), host.state(), host.role(), host.address()))
@@ -343,7 +343,7 @@ class EmbeddedNodeTest {
                 "busy",
                 idOf(two),
                 idOf(one),
-                one.stateCache().now().placed("busy").epoch());
+                one.catalog().now().placed("busy").epoch());
         String why = refusal(
                 one.service().member().leader().decide("migrating", replyTo -> new Move(live, null, null, replyTo)));
         assertTrue(why.contains("only a running VM"), why);
@@ -360,8 +360,8 @@ class EmbeddedNodeTest {
         EmbeddedNode stopping = two;
         two = null;
         stopping.close();
-        eventually("its lease has ended", () -> !one.stateCache().now().living().contains(host));
-        assertEquals(Optional.of(false), one.stateCache().now().find(Kind.FENCED, host));
+        eventually("its lease has ended", () -> !one.catalog().now().living().contains(host));
+        assertEquals(Optional.of(false), one.catalog().now().find(Kind.FENCED, host));
     }
 
     private static String idOf(EmbeddedNode node) {
@@ -369,7 +369,7 @@ class EmbeddedNodeTest {
     }
 
     private static void write(Op op) throws Exception {
-        await(one.stateCache().change("preparing", state -> new Change<>(List.of(), List.of(op), null)));
+        await(one.catalog().change("preparing", state -> new Change<>(List.of(), List.of(op), null)));
     }
 
     private static EmbeddedNode start(String name) throws IOException {

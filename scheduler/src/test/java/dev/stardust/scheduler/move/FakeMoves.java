@@ -39,7 +39,7 @@ public final class FakeMoves {
         RESPONSE_LOST
     }
 
-    final MemoryLeader registry;
+    final MemoryLeader kvStore;
     final StateCache stateCache;
     final EventLog events = EventLog.inMemory();
     final List<String> log = new CopyOnWriteArrayList<>();
@@ -52,8 +52,8 @@ public final class FakeMoves {
     private final HostClient hosts;
 
     FakeMoves(FakeHosts fake, KvState state, long term) {
-        registry = new MemoryLeader(state, term);
-        stateCache = StateCache.of(registry);
+        kvStore = new MemoryLeader(state, term);
+        stateCache = StateCache.of(kvStore);
         hosts = new HostClient(fake.connect(List.of("a", "b", "c"), message -> {
             if (message instanceof HostActor.Describe describe) {
                 describe.replyTo().tell(new HostActor.HostReport("a", List.of(), false));
@@ -104,7 +104,7 @@ public final class FakeMoves {
         }
         String vm = step.name();
         List<Op> moved = List.of(Kind.PLACEMENTS.put(vm, new Placement(step.target(), 2)), Kind.BOOKINGS.delete(vm));
-        Txn commit = VolumeEntry.along(new Txn("commit", List.of(), moved), vm, registry.now());
+        Txn commit = VolumeEntry.along(new Txn("commit", List.of(), moved), vm, kvStore.now());
         commit(new Change<>(commit.when(), commit.then(), null));
     }
 

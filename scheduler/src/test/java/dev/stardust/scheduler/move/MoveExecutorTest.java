@@ -97,7 +97,7 @@ class MoveExecutorTest {
     }
 
     private void elect(Op... changes) {
-        cluster = new FakeMoves(HOSTS, cluster.registry.now(), 2);
+        cluster = new FakeMoves(HOSTS, cluster.kvStore.now(), 2);
         cluster.write(changes);
     }
 

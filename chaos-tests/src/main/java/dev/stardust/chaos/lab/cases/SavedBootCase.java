@@ -63,7 +63,7 @@ final class SavedBootCase implements LinuxCase {
             importImage(lab, node);
             NodePair.await(node.ask(Vms.RUN, vm("first")));
             String[] first = awaitIdentity(lab, "first");
-            while (node.stateCache().now().all(Kind.BOOTS).size() < 2) {
+            while (node.catalog().now().all(Kind.BOOTS).size() < 2) {
                 Thread.sleep(LOOK_MS); // The case's timeout ends this loop.
             }
             NodePair.await(node.ask(Vms.RUN, vm("second")));

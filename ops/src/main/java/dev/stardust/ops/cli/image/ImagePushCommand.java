@@ -75,7 +75,7 @@ final class ImagePushCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         ApiClient client = node.client();
-        Pushed pushed = target != null && ImageAddress.isLocation(target) ? publish(client) : toKvStore(client);
+        Pushed pushed = target != null && ImageAddress.isLocation(target) ? publish(client) : toRegistry(client);
         output.print(
                 spec.commandLine().getOut(),
                 pushed,
@@ -92,7 +92,7 @@ final class ImagePushCommand implements Callable<Integer> {
         return PublishedImages.push(client, image, target, name == null ? image : name, key);
     }
 
-    private Pushed toKvStore(ApiClient client) {
+    private Pushed toRegistry(ApiClient client) {
         if (name != null || key != null) {
             throw new CliException(
                     CliException.USAGE,

@@ -4,9 +4,7 @@ import dev.stardust.cluster.text.Sizes;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
-/**
- *  * Converts an option with a size. A number without a unit means bytes.
- *  */
+/** Converts an option with a size. A number without a unit means bytes. */
 public final class Bytes implements ITypeConverter<Long> {
     @Override
     public Long convert(String text) {

@@ -40,7 +40,7 @@ public final class NodeMetrics implements Monitoring, Measurements.Listener {
     private final AtomicLong measurements = new AtomicLong();
 
     /** Only its tasks use {@link #meters}. */
-    private final Lane kvLane = Background.shared().lane("metrics-registry");
+    private final Lane registryLane = Background.shared().lane("metrics-registry");
 
     private Meters meters;
 
@@ -91,7 +91,7 @@ public final class NodeMetrics implements Monitoring, Measurements.Listener {
                                     .flatMap(group -> group.join().all().stream())
                                     .toList());
                         },
-                        kvLane);
+                        registryLane);
     }
 
     @Override
@@ -112,7 +112,7 @@ public final class NodeMetrics implements Monitoring, Measurements.Listener {
     private void enqueue(Consumer<Meters> measurement) {
         pending.add(measurement);
         if (measurements.incrementAndGet() % BATCH == 0) {
-            kvLane.execute(this::applyPending);
+            registryLane.execute(this::applyPending);
         }
     }
 

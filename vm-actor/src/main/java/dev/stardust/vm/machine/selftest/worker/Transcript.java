@@ -2,7 +2,6 @@ package dev.stardust.vm.machine.selftest.worker;
 
 import static dev.stardust.vm.platform.ProcessKind.BOTH;
 
-import dev.stardust.vm.platform.ProcessKind;
 import dev.stardust.vm.platform.RunsIn;
 import java.io.IOException;
 import java.io.InputStream;
@@ -14,7 +13,6 @@ import java.util.List;
 import java.util.Optional;
 
 /** The output of the self-test's guest or process. Both report in lines of the form {@code selftest:KEY:VALUE}. */
-@RunsIn(ProcessKind.BOTH)
 @RunsIn(BOTH)
 public record Transcript(String text) {
     public static final String CONSOLE_FILE = "console";
