@@ -61,7 +61,7 @@
             <configuration>
               <executable>${project.basedir}/src/probe/build.sh</executable>
               <arguments>
-                <argument>${project.build.outputDirectory}/dev/stardust/hypervisor/guest/probe/elf</argument>
+                <argument>${project.build.outputDirectory}/dev/stardust/hypervisor/guest/probe.elf</argument>
               </arguments>
             </configuration>
           </execution>

@@ -63,7 +63,7 @@
             <configuration>
               <executable>${project.basedir}/src/pages/build.sh</executable>
               <arguments>
-                <argument>${project.build.outputDirectory}/dev/stardust/migration/page/libpages/so</argument>
+                <argument>${project.build.outputDirectory}/dev/stardust/migration/page/libpages.so</argument>
               </arguments>
             </configuration>
           </execution>

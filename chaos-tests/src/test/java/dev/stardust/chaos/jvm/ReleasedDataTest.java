@@ -7,10 +7,10 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Operator;
 import dev.stardust.chaos.s3.S3Server;
-import dev.stardust.ops.demo.GuestLog;
-import dev.stardust.ops.demo.GuestLog.Heartbeat;
-import dev.stardust.ops.demo.LocalCluster;
-import dev.stardust.ops.demo.LocalCluster.Member;
+import dev.stardust.ops.cli.demo.GuestLog;
+import dev.stardust.ops.cli.demo.GuestLog.Heartbeat;
+import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;

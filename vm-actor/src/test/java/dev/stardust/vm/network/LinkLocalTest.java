@@ -47,7 +47,7 @@ class LinkLocalTest {
                 """);
         policy = LinkLocal.parse("169.254.7.0/24, 169.254.9.9")
                 .withNameServers(resolvConf, resolvConf, directory.resolve("missing"));
-        try (InputStream in = LinkLocalTest.class.getResourceAsStream("/dev/stardust/vm/worker/qemu/preload/so")) {
+        try (InputStream in = LinkLocalTest.class.getResourceAsStream("/dev/stardust/vm/worker/qemu/preload.so")) {
             Files.copy(in, directory.resolve("preload.so"));
         }
         Path source =

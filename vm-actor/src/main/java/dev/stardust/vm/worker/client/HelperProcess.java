@@ -1,9 +1,7 @@
 package dev.stardust.vm.worker.client;
 
 import dev.stardust.hypervisor.sandbox.Confinement;
-import dev.stardust.vm.platform.ProcessKind;
 import dev.stardust.vm.platform.Programs;
-import dev.stardust.vm.platform.RunsIn;
 import dev.stardust.vm.worker.protocol.Protocol;
 import dev.stardust.vm.worker.protocol.SandboxFiles;
 import java.io.IOException;
@@ -15,7 +13,6 @@ import java.util.List;
  * Starts a JVM that uses KVM in a worker's sandbox, but can open none of the node's data. Its main method calls {@code
  * WorkerRuntime.confineHelper}.
  */
-@RunsIn(ProcessKind.NODE)
 public final class HelperProcess {
     private HelperProcess() {}
 

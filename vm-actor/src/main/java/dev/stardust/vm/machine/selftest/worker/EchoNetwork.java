@@ -2,15 +2,12 @@ package dev.stardust.vm.machine.selftest.worker;
 
 import dev.stardust.hypervisor.libc.EventFd;
 import dev.stardust.hypervisor.virtio.net.NetBackend;
-import dev.stardust.vm.platform.ProcessKind;
-import dev.stardust.vm.platform.RunsIn;
 import java.util.ArrayDeque;
 import java.util.Arrays;
 import java.util.Queue;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /** A network that returns every frame to its sender, so that the self-test needs no privileges and reaches no host. */
-@RunsIn(ProcessKind.WORKER)
 final class EchoNetwork implements NetBackend {
     private static final int IOVEC_BYTES = 16;
     private static final int MAX_FRAMES = 16;

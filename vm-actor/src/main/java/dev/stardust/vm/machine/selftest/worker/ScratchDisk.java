@@ -1,12 +1,9 @@
 package dev.stardust.vm.machine.selftest.worker;
 
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;
-import dev.stardust.vm.platform.ProcessKind;
-import dev.stardust.vm.platform.RunsIn;
 import org.agrona.concurrent.UnsafeBuffer;
 
 /** The self-test's disk, in memory. It keeps its content when it is closed, for the restored machine. */
-@RunsIn(ProcessKind.WORKER)
 final class ScratchDisk implements BlockBackend {
     private final UnsafeBuffer bytes = new UnsafeBuffer(new byte[1 << 20]);
 

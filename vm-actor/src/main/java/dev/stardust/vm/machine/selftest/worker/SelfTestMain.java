@@ -14,8 +14,6 @@ import dev.stardust.hypervisor.machine.MachineStatus;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.virtio.net.NetDevice;
 import dev.stardust.hypervisor.virtio.net.NetSettings;
-import dev.stardust.vm.platform.ProcessKind;
-import dev.stardust.vm.platform.RunsIn;
 import dev.stardust.vm.worker.server.WorkerRuntime;
 import java.io.IOException;
 import java.io.OutputStream;
@@ -30,7 +28,6 @@ import org.agrona.UnsafeApi;
  * The process of the self-test. It boots Linux, moves the guest to a second machine, and prints a {@link Transcript}.
  * The guest makes the checks (selftest.c), and the node enforces the time limit.
  */
-@RunsIn(ProcessKind.WORKER)
 public final class SelfTestMain {
     private static final int MEMORY_MIB = 256;
     private static final int VCPUS = 2;
