@@ -144,7 +144,7 @@ class ArchitectureTest {
             .dependOnClassesThat()
             .resideInAPackage("dev.stardust.chunk.s3..");
 
-    /** A transaction needs a Catalog or a Registry, and both come from the Member. */
+    /** A transaction needs a StateCache or a RaftKvStore, and both come from the NodeRuntime. */
     static final ArchRule ROUTES_RUN_NO_TRANSACTIONS = noClasses()
             .that()
             .haveNameMatching(ROUTES)
@@ -353,12 +353,12 @@ class ArchitectureTest {
             entry("ops.node.member.MemoryRuntime", "starts the components that watch memory and CPUs"),
             entry("ops.node.member.Maintenance", "starts the background maintenance"),
             entry("ops.node.member.NodeGuardian", "spawns the actors"),
-            entry("ops.node.member.HostRemover", "its released constructor takes a member"),
-            entry("ops.node.routes.MemberRoutes", "its released methods take a member"),
+            entry("ops.node.member.HostRemover", "removes a host from every component"),
+            entry("ops.node.routes.MemberRoutes", "gives each request the current runtime"),
             entry("ops.node.routes.ServiceWiring", "creates the API's services"),
             entry("ops.node.metrics.GaugeWiring", "connects the gauges"),
             entry("ops.node.NodeService", "creates the node's own services"),
-            entry("ops.node.EmbeddedNode", "gives a program the catalog of its node"),
+            entry("ops.node.EmbeddedNode", "gives a program the cluster state of its node"),
             entry("ops.node.ClusterSession", "starts and stops the member"),
             entry("ops.node.ClusterRecovery", "replaces the member in a recovery"),
             entry("ops.node.AuthorityInstaller", "replaces the member at each TLS stage"),
@@ -366,7 +366,7 @@ class ArchitectureTest {
             entry("ops.node.EncryptionSwitch", "replaces the member with an encrypted one"));
 
     @Test
-    void onlyTheWiringKnowsTheMember() {
+    void onlyTheWiringKnowsTheNodeRuntime() {
         Set<String> users = new TreeSet<>();
         for (JavaClass type : product()) {
             if (type.getDirectDependenciesFromSelf().stream()

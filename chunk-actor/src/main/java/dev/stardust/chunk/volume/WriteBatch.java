@@ -17,7 +17,8 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * One batch of a disk's write log: a sequence of writes that can be replayed. Versions 0.1b to 0.4 wrote them. Each batch links to the previous one. Little-endian.
+ * One batch of a disk's write log: a sequence of writes that can be replayed. Versions 0.1b to 0.4 wrote them.
+ * Each batch links to the previous one. Little-endian.
  *
  * <pre>
  *  a write                                   the batch's index chunk

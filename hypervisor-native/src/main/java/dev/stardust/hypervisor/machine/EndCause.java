@@ -12,8 +12,8 @@ public enum EndCause {
     OTHER;
 
     /**
-     * Decodes the reason of a {@link MachineStatus}. Older nodes reject unknown fields from a worker, so these three
-     * reasons are also the codes in the worker protocol, and must never be reworded.
+     * Decodes the reason of a {@link MachineStatus}. These three reasons are also the codes in the worker protocol,
+     * and must never be reworded.
      */
     public static EndCause decode(String reason) {
         return switch (reason == null ? "" : reason) {

@@ -67,7 +67,7 @@ public record PageOffers(MigrationCache left, Executor blocking) {
      * @param mayMap whether the machine may map such a file as its RAM
      */
     CompletionStage<Offer> gather(ResolvedSpec vm, OfferedIndexes indexes, boolean mayMap) {
-        Path directory = left.desk(vm);
+        Path directory = left.newLinkDirectory(vm);
         return left.borrowFor(vm)
                 .toCompletableFuture()
                 .completeOnTimeout(null, timeoutS(vm), TimeUnit.SECONDS)

@@ -127,7 +127,7 @@ final class NodeApi {
                     return job.path("result");
                 }
                 case "failed" -> throw StardustException.of(job);
-                default -> deadline.pause(); // An older node ignores waitMs.
+                default -> deadline.pause();
             }
         }
     }

@@ -227,7 +227,6 @@ public final class HostShutdown implements AutoCloseable {
                     .toCompletableFuture()
                     .orTimeout(REQUEST_TIME.toSeconds(), TimeUnit.SECONDS)
                     .join();
-            if (!recorded) {}
             recorded = true;
             return true;
         } catch (CompletionException e) {

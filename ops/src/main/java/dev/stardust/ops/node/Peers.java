@@ -37,7 +37,7 @@ record Peers(ClusterSession session, NodeKeys keys) {
         return all;
     }
 
-    /** Like {@link #others(Picture)} for this node's cluster state, with the new addresses that are not registered yet. */
+    /** Like {@link #others(ClusterState)} for this node's cluster state, with the new addresses that are not registered yet. */
     Map<String, String> others() {
         Map<String, String> all = session.addresses().all();
         all.remove(session.identity().hostId());

@@ -273,7 +273,10 @@ final class TlsSwitch {
     }
 
     private static TlsStage stageOf(Peers.Peer host) {
-        return TlsStage.of(host.standing().tls()).orElseThrow();
+        return TlsStage.of(host.standing().tls())
+                .orElseThrow(() -> new ClusterException(
+                        ErrorCode.REFUSED,
+                        "cannot switch to TLS: this host was removed from its cluster. Run the command on a member"));
     }
 
     private boolean isSelf(Peers.Peer host) {

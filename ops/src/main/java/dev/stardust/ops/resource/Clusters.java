@@ -200,7 +200,7 @@ public final class Clusters {
      *
      * @param generation the generation of its cluster state; 0 if the cluster was never recovered
      * @param member whether the node has joined and has a quorum
-     * @param tls {@code plain}, or the stage of its last {@link Step}; missing from a version without stages
+     * @param tls {@code plain}, or the stage of its last {@link Step}; missing if {@code removed}
      * @param authority the SHA-256 of the CA's certificate, as join tokens have it; missing without TLS
      * @param credentials the serial number of the node's root token and CA; 0 until they are rotated
      * @param admitted missing unless host keys are required

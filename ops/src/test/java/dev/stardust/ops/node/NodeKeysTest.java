@@ -82,6 +82,10 @@ class NodeKeysTest {
                         call -> CompletableFuture.completedStage(
                                 new Clusters.Keys(cluster.authority().secretText(), cluster.token())))
                 .on(
+                        Clusters.STANDING,
+                        call -> CompletableFuture.completedStage(new Clusters.Standing(
+                                "member-1", "cluster", 0, 0, true, false, "requires", null, 0, null, Map.of())))
+                .on(
                         Nodes.CLUSTER,
                         call -> CompletableFuture.failedStage(new ClusterException(ErrorCode.REFUSED, "not just now")));
         Settings settings = settings("new");

@@ -42,7 +42,7 @@ final class HostMonitor {
     }
 
     /** Runs on every node, so that a new leader knows the earlier state of the hosts. */
-    @SuppressWarnings("ReferenceEquality") // Each change creates a new Picture.
+    @SuppressWarnings("ReferenceEquality") // Each change creates a new ClusterState.
     void tick() {
         ClusterState state = stateCache.now();
         OptionalLong term = stateCache.leaderTerm();

@@ -88,7 +88,7 @@ public final class HostReconciler implements AutoCloseable {
         lane.every(CHECK_INTERVAL_MS, "reconciling this host's VMs", this::reconcile);
     }
 
-    @SuppressWarnings("ReferenceEquality") // Each change creates a new Picture.
+    @SuppressWarnings("ReferenceEquality") // Each change creates a new ClusterState.
     private void reconcile() {
         ClusterState state = stateCache.now();
         if (state == settled) {

@@ -82,7 +82,7 @@ public record RebalancePlanner(HostClient hosts) {
                 .map(other -> "it is configured to run on the same host as " + other);
     }
 
-    /** Like {@link #fixedBy(Picture, VmEntry)}, but also considers the VMs that share its volumes and would move with it. */
+    /** Like {@link #fixedBy(ClusterState, VmEntry)}, but also considers the VMs that share its volumes and would move with it. */
     static Optional<String> fixedBy(ClusterState state, String name) {
         for (String member : MovePlan.sharingVolumes(state, name)) {
             Optional<String> why = state.isOn(member, state.placed(name).host())

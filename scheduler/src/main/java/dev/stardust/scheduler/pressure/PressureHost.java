@@ -19,7 +19,7 @@ import java.util.function.Function;
 public record PressureHost(
         String id,
         StateCache stateCache,
-        HostClient desk,
+        HostClient hostClient,
         Consumer<HostActor.Command> actor,
         SchedulerClient leader,
         Workers workers,

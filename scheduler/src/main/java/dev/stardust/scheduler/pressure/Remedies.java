@@ -54,7 +54,7 @@ record Remedies(PressureHost host) {
     }
 
     private CompletionStage<?> dropGuestCache(String vm) {
-        return host.desk()
+        return host.hostClient()
                 .<GcRequest.Response>ask(
                         host.id(),
                         TIMEOUT,
@@ -71,7 +71,7 @@ record Remedies(PressureHost host) {
                     ErrorCode.CONFLICT, "cannot migrate VM " + vm + ": it has already left this host");
         }
         String why = "because " + state.hostName(host.id()) + " was short of memory";
-        return new RebalancePlanner(host.desk()).otherHost(state, vm).thenCompose(target -> {
+        return new RebalancePlanner(host.hostClient()).otherHost(state, vm).thenCompose(target -> {
             return host.leader()
                     .start(state, MoveStep.Live.of(state, vm, target, why))
                     .thenRun(() -> report(vm, "migrating it to " + state.hostName(target)));
@@ -83,7 +83,7 @@ record Remedies(PressureHost host) {
     }
 
     private CompletionStage<Void> act(String vm, HostActor.Verb verb) {
-        return host.desk()
+        return host.hostClient()
                 .tell(host.id(), vm, TIMEOUT, replyTo -> new HostActor.LifecycleRequest(vm, verb, replyTo))
                 .thenAccept(VmReply::orThrow);
     }

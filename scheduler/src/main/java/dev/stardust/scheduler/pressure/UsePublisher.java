@@ -27,7 +27,7 @@ public final class UsePublisher implements AutoCloseable {
 
     private final String host;
     private final StateCache stateCache;
-    private final HostClient desk;
+    private final HostClient hostClient;
     private final MemoryMeter meter;
     private final Supplier<String> shortage;
     private final LongSupplier indexBytes;
@@ -39,14 +39,14 @@ public final class UsePublisher implements AutoCloseable {
     public UsePublisher(
             String host,
             StateCache stateCache,
-            HostClient desk,
+            HostClient hostClient,
             MemoryMeter meter,
             Supplier<String> shortage,
             LongSupplier indexBytes) {
         this.indexBytes = indexBytes;
         this.host = host;
         this.stateCache = stateCache;
-        this.desk = desk;
+        this.hostClient = hostClient;
         this.meter = meter;
         this.shortage = shortage;
         reports = new HostReports<>(stateCache, Kind.MEMORY_USE, host);
@@ -68,7 +68,8 @@ public final class UsePublisher implements AutoCloseable {
                 placesVms || stored.filter(last -> !last.shortage().isEmpty()).isPresent();
         if (state.living().contains(host) && (urgent || indexChanged || System.nanoTime() - nextSlowPollNs >= 0)) {
             nextSlowPollNs = System.nanoTime() + SLOW_POLL_NS;
-            Map<String, VmView> views = desk.look(host).toCompletableFuture().join();
+            Map<String, VmView> views =
+                    hostClient.look(host).toCompletableFuture().join();
             MemoryUseEntry now = UseReport.of(state, host, meter.measureAll(), views, why, System.currentTimeMillis())
                     .withIndex(indexMib);
             int hostMib = state.hosts().get(host).memoryMib();

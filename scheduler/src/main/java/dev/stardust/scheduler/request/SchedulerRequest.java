@@ -19,7 +19,7 @@ public interface SchedulerRequest extends SchedulerCommand {
      */
     RequestPlan plan(ClusterState state);
 
-    /** Like {@link #plan(Picture)}, for a request that stores its id in the cluster state. */
+    /** Like {@link #plan(ClusterState)}, for a request that stores its id in the cluster state. */
     default RequestPlan plan(ClusterState state, String id) {
         return plan(state);
     }

@@ -74,6 +74,14 @@ public record Remove(String vm, boolean force, ActorRef<SchedulerResponse> reply
                 .thenCompose(view -> {
                     boolean runs = view.filter(v -> v.in(VmState.RUNNING, VmState.PAUSED, VmState.SLEEPING))
                             .isPresent();
+                    boolean stops = view.filter(v -> v.in(VmState.STOPPING)).isPresent();
+                    // A command that has not exited yet is within the grace period of a stop.
+                    if (!force && stops && view.get().exitCode() == null) {
+                        throw new ClusterException(
+                                ErrorCode.CONFLICT,
+                                "cannot remove VM " + vm + ": it is still stopping. Wait for it with 'stardust wait "
+                                        + vm + "', or run 'stardust rm --force " + vm + "'");
+                    }
                     if (!force
                             && (runs || view.filter(v -> v.in(VmState.STARTING)).isPresent())) {
                         throw new ClusterException(
@@ -82,7 +90,6 @@ public record Remove(String vm, boolean force, ActorRef<SchedulerResponse> reply
                                         + (runs ? view.get().state() : "running")
                                         + ". Stop it first, or run 'stardust rm --force " + vm + "'");
                     }
-                    boolean stops = view.filter(v -> v.in(VmState.STOPPING)).isPresent();
                     return writes && (runs || stops)
                             ? flushVolumes(hosts, state, entry)
                             : CompletableFuture.<Void>completedFuture(null);

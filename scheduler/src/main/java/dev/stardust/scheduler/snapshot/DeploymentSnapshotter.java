@@ -82,7 +82,7 @@ public final class DeploymentSnapshotter {
             List<String> volumes) {}
 
     private final HostClient hosts;
-    private final SnapshotCoordinator desk;
+    private final SnapshotCoordinator coordinator;
     private final Request request;
     private final ClusterState asked;
     private final List<String> vms;
@@ -95,7 +95,7 @@ public final class DeploymentSnapshotter {
         this.hosts = hosts;
         this.asked = asked;
         this.request = request;
-        desk = new SnapshotCoordinator(stateCache, hosts);
+        coordinator = new SnapshotCoordinator(stateCache, hosts);
         vms = members(asked, request.deployment());
     }
 
@@ -203,7 +203,8 @@ public final class DeploymentSnapshotter {
                 .mapToLong(vm -> vm.pausedUs() / 1000)
                 .max()
                 .orElse(0);
-        return desk.register(
+        return coordinator
+                .register(
                         "recording a snapshot of " + request.deployment(),
                         clusterState -> record(clusterState, barrierMs + captureMs))
                 .toCompletableFuture()
@@ -267,7 +268,7 @@ public final class DeploymentSnapshotter {
             VolumeEntry volume = asked.volumes().get(name);
             VolumeRequest.Done done = BUSY.<VolumeRequest.Done>repeatUntil(
                             result -> result.reply().code() != ErrorCode.CONFLICT || result.inTheWay() != null,
-                            () -> desk.ask(
+                            () -> coordinator.ask(
                                     asked,
                                     volume.host(),
                                     Subject.ofVolume(name),
@@ -294,7 +295,7 @@ public final class DeploymentSnapshotter {
                 .forEach(vm -> saves.put(
                         vm,
                         CompletableFuture.completedFuture(options.apply(vm))
-                                .thenCompose(how -> desk.keep(asked, vm, how))));
+                                .thenCompose(how -> coordinator.keep(asked, vm, how))));
         begun.addAll(saves.values());
         return saves;
     }

@@ -39,7 +39,7 @@ public final class ScheduledSnapshots {
 
     private final StateCache stateCache;
     private final HostClient hosts;
-    private final SnapshotCoordinator desk;
+    private final SnapshotCoordinator coordinator;
     private final Supplier<Instant> clock;
     private final Set<String> busyHosts = ConcurrentHashMap.newKeySet();
     private final Map<String, Instant> skippedUntil = new ConcurrentHashMap<>();
@@ -48,7 +48,7 @@ public final class ScheduledSnapshots {
         this.stateCache = stateCache;
         this.hosts = hosts;
         this.clock = clock;
-        desk = new SnapshotCoordinator(stateCache, hosts);
+        coordinator = new SnapshotCoordinator(stateCache, hosts);
     }
 
     /** Starts the snapshots that are due. */
@@ -102,10 +102,11 @@ public final class ScheduledSnapshots {
                                         || sleepsAgainAfterwards(is))
                                 .isEmpty()
                         ? CompletableFuture.<Void>completedStage(null)
-                        : desk.create(vm, policy.how(), LABEL)
+                        : coordinator
+                                .create(vm, policy.how(), LABEL)
                                 .thenCompose(made -> stateCache.current())
-                                .thenCompose(state ->
-                                        sequentially(SnapshotRetention.expired(state, vm, clock.get()), desk::remove)))
+                                .thenCompose(state -> sequentially(
+                                        SnapshotRetention.expired(state, vm, clock.get()), coordinator::remove)))
                 .exceptionally(failure -> {
                     LOG.warn("cannot take or expire the scheduled snapshots of VM {}: {}", vm, Causes.text(failure));
                     return null;

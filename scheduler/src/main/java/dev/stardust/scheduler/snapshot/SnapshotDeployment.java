@@ -48,19 +48,20 @@ public record SnapshotDeployment(DeploymentSnapshotter.Request request, ActorRef
     }
 
     /** A snapshot with a protected VM stays. */
-    private CompletionStage<Void> expire(StateCache stateCache, SnapshotCoordinator desk) {
+    private CompletionStage<Void> expire(StateCache stateCache, SnapshotCoordinator coordinator) {
         if (request.origin() == DeploymentSnapshot.Origin.RESTORE) {
             return CompletableFuture.completedStage(null); // The restore may need an expired snapshot.
         }
         return stateCache.current().thenCompose(state -> {
             CompletionStage<Void> done = CompletableFuture.completedStage(null);
             for (String name : DeploymentSchedules.expired(state, request.deployment(), Instant.now())) {
-                done = done.thenCompose(before -> desk.removeWhole(name, false).handle((removed, failure) -> {
-                    if (failure != null) {
-                        LOG.info("keeping the expired snapshot {}: {}", name, Causes.text(failure));
-                    }
-                    return null;
-                }));
+                done = done.thenCompose(
+                        before -> coordinator.removeWhole(name, false).handle((removed, failure) -> {
+                            if (failure != null) {
+                                LOG.info("keeping the expired snapshot {}: {}", name, Causes.text(failure));
+                            }
+                            return null;
+                        }));
             }
             return done;
         });

@@ -29,11 +29,12 @@ import org.junit.jupiter.api.Test;
 final class GracefulStopTest {
     private static final int LEVEL_OF_0_4 = 24;
     private static final VmReply DONE = VmReply.done("v");
+    private static final VmReply NO_AGENT = VmReply.failed("v", ErrorCode.REFUSED, "no agent");
 
     private final List<String> requests = new CopyOnWriteArrayList<>();
 
     /** The host gives {@code first} as its first reply, and reports the states in their order. */
-    private VmReply stop(int level, VmReply first, VmState... states) {
+    private VmReply stop(int level, Integer timeS, VmReply first, VmState... states) {
         ResolvedSpec spec = ResolvedSpec.builder()
                 .name("v")
                 .memoryMib(64)
@@ -55,7 +56,7 @@ final class GracefulStopTest {
                 Kind.PLACEMENTS.put("v", new Placement("a", 1))));
         Queue<VmState> left = new ArrayDeque<>(List.of(states));
         try (FakeHosts hosts = new FakeHosts()) {
-            HostClient desk = new HostClient(hosts.connect(List.of("a"), message -> {
+            HostClient hostClient = new HostClient(hosts.connect(List.of("a"), message -> {
                 if (message instanceof HostActor.Describe describe) {
                     String state = left.remove().label();
                     requests.add(state);
@@ -66,7 +67,7 @@ final class GracefulStopTest {
                     act.replyTo().tell(requests.size() == 1 ? first : DONE);
                 }
             }));
-            return new GracefulStop(desk, clusterState, "v", 300, StopCause.requestedBy("ann"))
+            return new GracefulStop(hostClient, clusterState, "v", timeS, StopCause.requestedBy("ann"))
                     .send()
                     .toCompletableFuture()
                     .join();
@@ -75,29 +76,35 @@ final class GracefulStopTest {
 
     @Test
     void theHostDoesAllTheWork() {
-        assertEquals(DONE, stop(HostEntry.LEVEL, DONE));
+        assertEquals(DONE, stop(HostEntry.LEVEL, 300, DONE));
         assertEquals(List.of("END 300"), requests);
     }
 
     @Test
     void anOlderHostPowersOffOnlyAfterTheGuestHasShutDown() {
-        assertEquals(DONE, stop(LEVEL_OF_0_4, DONE, VmState.RUNNING, VmState.STOPPING, VmState.ENDED));
+        assertEquals(DONE, stop(LEVEL_OF_0_4, 300, DONE, VmState.RUNNING, VmState.STOPPING, VmState.ENDED));
         assertEquals(List.of("SHUT_DOWN 300", "running", "stopping", "ended", "STOP 300"), requests);
     }
 
     @Test
     void aGuestWithoutAnAgentOnAnOlderHostIsAwaitedOnlyWhileItStops() {
-        stop(LEVEL_OF_0_4, VmReply.failed("v", ErrorCode.REFUSED, "no agent"), VmState.RUNNING);
-        assertEquals(List.of("SHUT_DOWN 300", "running", "STOP 300"), requests);
+        stop(LEVEL_OF_0_4, null, NO_AGENT, VmState.RUNNING);
+        assertEquals(List.of("SHUT_DOWN null", "running", "STOP null"), requests);
         requests.clear();
-        stop(LEVEL_OF_0_4, VmReply.failed("v", ErrorCode.REFUSED, "no agent"), VmState.STOPPING, VmState.STOPPED);
-        assertEquals(List.of("SHUT_DOWN 300", "stopping", "stopped", "STOP 300"), requests);
+        stop(LEVEL_OF_0_4, null, NO_AGENT, VmState.STOPPING, VmState.STOPPED);
+        assertEquals(List.of("SHUT_DOWN null", "stopping", "stopped", "STOP null"), requests);
+    }
+
+    @Test
+    void aChosenGracePeriodAlsoAppliesToThePowerButtonOnAnOlderHost() {
+        stop(LEVEL_OF_0_4, 300, NO_AGENT, VmState.RUNNING, VmState.ENDED);
+        assertEquals(List.of("SHUT_DOWN 300", "POWER_BUTTON 300", "running", "ended", "STOP 300"), requests);
     }
 
     @Test
     void anOlderHostDoesNotPowerOffAGuestThatItCouldNotAsk() {
         VmReply migrating = VmReply.failed("v", ErrorCode.CONFLICT, "it is migrating");
-        assertEquals(migrating, stop(LEVEL_OF_0_4, migrating));
+        assertEquals(migrating, stop(LEVEL_OF_0_4, 300, migrating));
         assertEquals(List.of("SHUT_DOWN 300"), requests);
     }
 }

@@ -312,7 +312,7 @@ class LargeDeployTest {
     @Test
     void thePartsOfADeployRestoreItsOptionsAndNeedTheirPredecessors() {
         Set<String> live =
-                new Random(1).longs(25_000).mapToObj(Long::toHexString).collect(Collectors.toSet());
+                new Random(1).longs(36_000).mapToObj(Long::toHexString).collect(Collectors.toSet());
         Revision revision = Revision.of("d.yaml", "text", Map.of("v", 2), "deploy", true, Set.of());
         DeployOptions options = new DeployOptions(
                 true,

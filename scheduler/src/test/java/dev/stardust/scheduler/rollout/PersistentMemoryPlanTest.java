@@ -106,7 +106,7 @@ final class PersistentMemoryPlanTest {
         VmEntry stored = ClusterState.of(state).vms().values().iterator().next();
         Op withoutId =
                 Kind.VMS.put(stored.spec().name(), stored.with(stored.spec().withId(null)));
-        state = state.apply(state.revision() + 1, 1, new Txn("old", List.of(), List.of(withoutId)))
+        state = state.apply(1, state.index() + 1, new Txn("old", List.of(), List.of(withoutId)))
                 .state();
         assertRefused(64, "without the id");
     }

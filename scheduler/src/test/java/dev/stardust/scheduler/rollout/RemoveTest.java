@@ -7,6 +7,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.vm.host.HostActor;
 import dev.stardust.vm.host.HostClient;
+import dev.stardust.vm.host.VmState;
+import dev.stardust.vm.host.VmView;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.state.ClusterState;
@@ -25,6 +27,16 @@ import org.junit.jupiter.api.Test;
 final class RemoveTest {
     @Test
     void aRunningVmIsNotRemovedBecauseItsHostIsSlow() {
+        assertRefused(FakeHosts.running("v"), 2500, "cannot remove VM v: it is running");
+    }
+
+    @Test
+    void aRemovalDoesNotCutAGracePeriodShort() {
+        VmView stopping = new VmView("v", VmState.STOPPING.label(), "", 1, 0, "", 0, "", null, null, false, 0);
+        assertRefused(stopping, 0, "cannot remove VM v: it is still stopping");
+    }
+
+    private static void assertRefused(VmView view, long delayMs, String error) {
         ResolvedSpec spec = ResolvedSpec.builder()
                 .name("v")
                 .memoryMib(64)
@@ -48,16 +60,16 @@ final class RemoveTest {
         try (FakeHosts hosts = new FakeHosts()) {
             HostClient slow = new HostClient(hosts.connect(List.of("a"), message -> {
                 if (message instanceof HostActor.Describe describe) {
-                    CompletableFuture.delayedExecutor(2500, TimeUnit.MILLISECONDS)
-                            .execute(() -> describe.replyTo()
-                                    .tell(new HostActor.HostReport("a", List.of(FakeHosts.running("v")), false)));
+                    CompletableFuture.delayedExecutor(delayMs, TimeUnit.MILLISECONDS)
+                            .execute(
+                                    () -> describe.replyTo().tell(new HostActor.HostReport("a", List.of(view), false)));
                 } else {
                     otherRequests.add(message);
                 }
             }));
             var removal = new Remove("v", false, null).plan(state).work().run(null, slow, null);
             CompletionException refused = assertThrows(CompletionException.class, removal.toCompletableFuture()::join);
-            assertTrue(refused.getMessage().contains("cannot remove VM v: it is running"), refused.getMessage());
+            assertTrue(refused.getMessage().contains(error), refused.getMessage());
             assertEquals(List.of(), otherRequests);
         }
     }

@@ -63,7 +63,7 @@ public final class MemoryMeter {
     private record Scanned(ProcessScan scan, long counterBytes, long atNs) {}
 
     private final Workers workers;
-    private Map<Hosted, CompletableFuture<Optional<MemoryLocation>>> locations = Map.of();
+    private Map<Hosted, CompletableFuture<MemoryLocation>> locations = Map.of();
 
     /** The oldest scan comes first. */
     private final Map<Target, Scanned> scans = new LinkedHashMap<>();
@@ -114,26 +114,26 @@ public final class MemoryMeter {
     }
 
     private synchronized CompletableFuture<Void> locate() {
-        Map<Hosted, CompletableFuture<Optional<MemoryLocation>>> next = new HashMap<>();
+        Map<Hosted, CompletableFuture<MemoryLocation>> next = new HashMap<>();
         for (RemoteMachine machine : workers.machines()) {
             Hosted key = new Hosted(machine, machine.workerPid());
-            CompletableFuture<Optional<MemoryLocation>> known = locations.get(key);
-            next.put(key, known == null || known.isCompletedExceptionally() ? locate(machine) : known);
+            CompletableFuture<MemoryLocation> known = locations.get(key);
+            next.put(
+                    key,
+                    known == null || known.isCompletedExceptionally()
+                            ? machine.locateMemory().toCompletableFuture()
+                            : known);
         }
         locations = next;
         return CompletableFuture.allOf(
                 next.values().stream().filter(each -> !each.isDone()).toArray(CompletableFuture[]::new));
     }
 
-    private static CompletableFuture<Optional<MemoryLocation>> locate(RemoteMachine machine) {
-        return machine.locateMemory().thenApply(Optional::of).toCompletableFuture();
-    }
-
     private Set<Target> targets() {
         Set<Target> targets = new HashSet<>();
         Map<Long, Map<String, MemoryLocation>> byWorker = new HashMap<>();
-        locations.forEach((hosted, located) -> located.exceptionally(failure -> Optional.empty())
-                .getNow(Optional.empty())
+        locations.forEach((hosted, located) -> Optional.ofNullable(
+                        located.exceptionally(failure -> null).getNow(null))
                 .ifPresent(location -> {
                     String vm = hosted.machine().name();
                     byWorker.computeIfAbsent(hosted.worker(), first -> new HashMap<>())

@@ -8,8 +8,9 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The replica that 0.3 or earlier has kept of a volume in the chunk store, under the cluster state key {@code replicas/VOLUME}, or of a VM's own disk ({@link DiskReplicas}): a base manifest plus
- * a chain of the write batches that the guest has flushed since. Ids are hex.
+ * The replica in the chunk store that an earlier release has kept of a volume, under the cluster state key {@code
+ * replicas/VOLUME}, or of a VM's own disk ({@link DiskReplicas}): a base manifest plus a chain of the write batches that the
+ * guest has flushed since. Ids are hex.
  *
  * @param holder id of the host whose local copy has all of this data, and possibly newer writes
  * @param base the manifest of the volume at an earlier point in time

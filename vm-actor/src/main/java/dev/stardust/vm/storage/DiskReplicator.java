@@ -27,7 +27,7 @@ import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
 
 /**
- * Starts the replication of the VMs' own disks, and restores the disks that 0.3 has replicated to the chunk store.
+ * Starts the replication of the VMs' own disks, and restores the disks that an earlier release has replicated to the chunk store.
  * Thread-safe; methods block unless they return a stage.
  */
 public record DiskReplicator(

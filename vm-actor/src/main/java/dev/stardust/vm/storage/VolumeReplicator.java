@@ -31,7 +31,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * Starts the replication of volumes. A volume of 0.3 or earlier has a replica in the chunk store instead of a mirror: it is
+ * Starts the replication of volumes. A volume of an earlier release may have a replica in the chunk store instead of a mirror: it is
  * rebuilt from that replica if necessary, and then becomes a mirror. Thread-safe.
  */
 public final class VolumeReplicator {

@@ -90,7 +90,7 @@ public final class Jobs {
         }
     }
 
-    /** Paces the polling, because an older node ignores {@code waitMs}. */
+    /** Paces the polling, in case the node responds before {@code waitMs} has passed. */
     private static void sleepUntil(long ns) {
         try {
             TimeUnit.NANOSECONDS.sleep(ns - System.nanoTime());

@@ -145,7 +145,8 @@ public final class SecureBootCommand {
                 throw new CliException(
                         CliException.USAGE,
                         "cannot sign with " + key + ": " + e.getMessage()
-                                + ". For an encrypted or DER key, use --key <(openssl pkey -in " + key + ")");
+                                + ". It must be a private key; for an encrypted or DER key, use --key <(openssl pkey -in "
+                                + key + ")");
             } catch (IOException e) {
                 throw new UncheckedIOException("cannot read Stardust's files: " + e.getMessage(), e);
             }

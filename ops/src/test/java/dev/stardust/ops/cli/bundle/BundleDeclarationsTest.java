@@ -17,6 +17,7 @@ import dev.stardust.ops.cli.context.CliContext;
 import dev.stardust.ops.cli.demo.LocalCluster;
 import dev.stardust.ops.cli.root.CliRun;
 import dev.stardust.ops.resource.Bundles;
+import dev.stardust.ops.resource.DeploymentSnapshots;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Uploads;
@@ -63,6 +64,7 @@ class BundleDeclarationsTest {
                         Uploads.BEGIN,
                         call -> completedFuture(
                                 read("{'path': '%s'}".formatted(call.body().path()), Uploads.State.class)))
+                .on(DeploymentSnapshots.LIST, call -> completedFuture(List.of()))
                 .on(Nodes.SELF, call -> completedFuture(read("{'name': 'node-1'}", Nodes.Self.class)))
                 .on(
                         Bundles.CHECK,

@@ -8,6 +8,7 @@ import dev.stardust.ops.api.Call;
 import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.cli.demo.LocalCluster;
 import dev.stardust.ops.cli.root.CliRun;
+import dev.stardust.ops.resource.DeploymentSnapshots;
 import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Guests.Input;
 import dev.stardust.ops.resource.Guests.Order;
@@ -23,6 +24,7 @@ import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
@@ -86,6 +88,7 @@ final class AgentServer implements AutoCloseable {
                 .get();
         server = new ApiServer(
                 new Routes()
+                        .on(DeploymentSnapshots.LIST, call -> CompletableFuture.completedStage(List.of()))
                         .on(Guests.BEGIN, call -> begin(call.body()))
                         .on(Guests.INPUT, this::input)
                         .on(

@@ -10,6 +10,7 @@ import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.demo.LocalCluster;
 import dev.stardust.ops.cli.root.CliRun;
+import dev.stardust.ops.resource.DeploymentSnapshots;
 import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Guests.Output;
 import java.nio.charset.StandardCharsets;
@@ -76,6 +77,7 @@ class SshCommandsTest {
     private CliRun forwardTo(Output... parts) throws Exception {
         Queue<Output> left = new ConcurrentLinkedQueue<>(List.of(parts));
         Routes routes = new Routes()
+                .on(DeploymentSnapshots.LIST, call -> CompletableFuture.completedStage(List.of()))
                 .on(Guests.BEGIN, call -> CompletableFuture.completedFuture(IDLE))
                 .on(Guests.INPUT, call -> CompletableFuture.completedFuture(IDLE))
                 .on(

@@ -82,7 +82,6 @@ class ClusterChecksTest {
         assertEquals(List.of("clock: sudo timedatectl set-ntp true"), host(ProductVersion.text(), 600_000));
         assertEquals(List.of("clock: sudo timedatectl set-ntp true"), host(ProductVersion.text(), -600_000));
         assertEquals(List.of("versions: stardust down && stardust up"), host("0.0.1", 0));
-        assertEquals(List.of("versions: stardust down && stardust up"), failingHost(CliException.NOT_FOUND));
         assertEquals(List.of("ports: stardust doctor"), failingHost(CliException.TIMEOUT));
     }
 
@@ -98,9 +97,6 @@ class ClusterChecksTest {
         assertEquals(List.of("copies: stardust up"), cluster("a", 2, 5));
         assertEquals(
                 List.of("copies: stardust cluster status"), cluster("a", 3, 5, new Nodes.Copying("a", 40, "", null)));
-        assertEquals(
-                List.of("copies: stardust up --copy-mibs 64"),
-                cluster("a", 3, 5, new Nodes.Copying("a", 0, "--copy-mibs is 0", null)));
         assertEquals(
                 List.of("copies: stardust up --copy-mibs 64"),
                 cluster("a", 3, 5, new Nodes.Copying("a", 0, "reworded", true)));

@@ -26,6 +26,8 @@ class ScriptedNodeTest {
 
     private final List<String> requests = new CopyOnWriteArrayList<>();
 
+    private static final String VERSION_PROBE = "/v1/deployment-snapshots";
+
     @TempDir
     Path directory;
 
@@ -42,6 +44,10 @@ class ScriptedNodeTest {
                 http.sendResponseHeaders(Integer.parseInt(response.substring(0, 3)), body.length);
                 http.getResponseBody().write(body);
             }
+            http.close();
+        });
+        node.createContext(VERSION_PROBE, http -> {
+            http.sendResponseHeaders(200, -1);
             http.close();
         });
         node.start();

@@ -17,12 +17,13 @@ final class ResizeCommandTest {
         ResizeCommand command = (ResizeCommand)
                 CliRun.parser(typed).parseArgs(typed).subcommand().commandSpec().userObject();
         String error = "Stop the VM, repeat the change, and start the VM again (add --max-cpus 9)";
-        CliException ofOlderNode = CliException.of(ApiClient.JSON.valueToTree(Map.of("message", error)));
+        ErrorDetail detail = new ErrorDetail(ErrorDetail.Kind.RESTART_NEEDED, "--max-cpus 9");
+        CliException refusal = CliException.of(ApiClient.JSON.valueToTree(Map.of("message", error, "detail", detail)));
         assertEquals(
                 error + ":\n  stardust stop web --token-file 'my token'"
                         + " && stardust update web --cpus 9 --token-file 'my token' --max-cpus 9"
                         + " && stardust start web --token-file 'my token'",
-                command.withCommands(ofOlderNode));
+                command.withCommands(refusal));
     }
 
     @Test

@@ -95,7 +95,7 @@ public final class LocalHostActor extends HostActor {
     }
 
     /**
-     * Creates the actor, without VMs. It starts none until it has received {@link TakeUp}.
+     * Creates the actor, without VMs. It starts none until it has received {@link Adopt}.
      *
      * @param machines finds a VM's machine in the worker processes
      */

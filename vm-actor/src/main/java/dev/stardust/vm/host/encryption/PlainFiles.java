@@ -48,15 +48,15 @@ public final class PlainFiles {
         if (!Files.isDirectory(DataLayout.ram(data)) || !Files.isSymbolicLink(DataLayout.ram(data))) {
             return Optional.of("encryption needs Linux and a writable /dev/shm");
         }
-        List<String> older = machines.stream()
+        List<String> withoutRam = machines.stream()
                 .filter(machine -> !Files.isDirectory(DataLayout.workerRam(machine.workerDirectory())))
                 .map(RemoteMachine::name)
                 .sorted()
                 .toList();
-        if (!older.isEmpty()) {
+        if (!withoutRam.isEmpty()) {
             return Optional.of(
-                    "some VMs were started by an older Stardust version: migrate them, or run 'stardust restart "
-                            + String.join(" ", older) + "'");
+                    "some VMs were started without a directory in /dev/shm: migrate them, or run 'stardust restart "
+                            + String.join(" ", withoutRam) + "'");
         }
         if (machines.stream()
                 .anyMatch(machine ->

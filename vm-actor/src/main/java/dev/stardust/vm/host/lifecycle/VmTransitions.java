@@ -206,8 +206,12 @@ final class VmTransitions {
     void stopAfterStart(StopCause cause) {
         record = restarts.stopped(record, cause);
         publish();
+        saveStop();
+    }
+
+    /** Changes only the stop: a start saves the spec that it uses, which this actor learns when the start has finished. */
+    private void saveStop() {
         VmRecord stopped = record;
-        // The start has saved the spec that it uses, which this actor learns only when the start has finished.
         writer.update(stopped.name(), saved -> saved.withRestartState(stopped.stoppedIn(), saved.restarts())
                 .withStopCause(stopped.stopCause()));
     }
@@ -215,6 +219,9 @@ final class VmTransitions {
     void stop(VmEvent event, StopCause cause, Consumer<VmReply> reply) {
         if (VmLifecycle.next(state, event).isPresent()) {
             record = restarts.stopped(record, cause);
+            if (event instanceof VmEvent.EndRequested && state.isActive() && cause.kind() == StopCause.Kind.REQUEST) {
+                saveStop(); // A node that restarts during the grace period must not start the VM again.
+            }
         }
         // The request completes a graceful shutdown, whose client has not seen the failure yet.
         boolean reportsFailure = event instanceof VmEvent.StopRequested && lostLastSave();

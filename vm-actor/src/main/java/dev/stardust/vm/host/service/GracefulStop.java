@@ -22,7 +22,8 @@ import java.util.concurrent.CompletionStage;
  *
  * @param timeS the grace period in seconds, or null for the VM's own setting
  */
-public record GracefulStop(HostClient desk, ClusterState clusterState, String vm, Integer timeS, StopCause cause) {
+public record GracefulStop(
+        HostClient hostClient, ClusterState clusterState, String vm, Integer timeS, StopCause cause) {
     /** How long a guest with the agent may take to flush its disks and power off, after the grace period. */
     public static final Duration FLUSH_TIME = Duration.ofSeconds(10);
 
@@ -47,23 +48,34 @@ public record GracefulStop(HostClient desk, ClusterState clusterState, String vm
 
     /** For {@code END}, a host of 0.4 ignores the grace period of the request, and loses the command's exit code. */
     private CompletionStage<VmReply> stopOnOlderHost(String host, Duration limit) {
-        return ask(host, HostActor.Verb.SHUT_DOWN, Duration.ZERO).thenCompose(asked -> {
-            if (!asked.ok() && asked.code() != ErrorCode.REFUSED) {
-                return CompletableFuture.completedStage(asked);
-            }
-            // A guest that has refused may be flushing its disks already.
-            VmState[] busy =
-                    asked.ok() ? new VmState[] {VmState.RUNNING, VmState.STOPPING} : new VmState[] {VmState.STOPPING};
-            return RetryPolicy.POLL
-                    .within(limit)
-                    .start()
-                    .repeatUntil(view -> view.filter(seen -> seen.in(busy)).isEmpty(), () -> desk.find(host, vm))
-                    .thenCompose(last -> ask(host, HostActor.Verb.STOP, Duration.ZERO));
-        });
+        return ask(host, HostActor.Verb.SHUT_DOWN, Duration.ZERO)
+                .thenCompose(asked -> asked.code() == ErrorCode.REFUSED && timeS != null
+                        ? pressPowerButton(host, asked)
+                        : CompletableFuture.completedStage(asked))
+                .thenCompose(asked -> asked.ok() || asked.code() == ErrorCode.REFUSED
+                        ? powerOffWhenDown(host, asked.ok(), limit)
+                        : CompletableFuture.completedStage(asked));
+    }
+
+    /** Returns {@code refusal} if the button cannot be pressed, because the VM is not running. */
+    private CompletionStage<VmReply> pressPowerButton(String host, VmReply refusal) {
+        return ask(host, HostActor.Verb.POWER_BUTTON, Duration.ZERO)
+                .thenApply(pressed -> pressed.ok() ? pressed : refusal);
+    }
+
+    private CompletionStage<VmReply> powerOffWhenDown(String host, boolean wasAsked, Duration limit) {
+        // A guest that has refused may be flushing its disks already.
+        VmState[] busy =
+                wasAsked ? new VmState[] {VmState.RUNNING, VmState.STOPPING} : new VmState[] {VmState.STOPPING};
+        return RetryPolicy.POLL
+                .within(limit)
+                .start()
+                .repeatUntil(view -> view.filter(seen -> seen.in(busy)).isEmpty(), () -> hostClient.find(host, vm))
+                .thenCompose(last -> ask(host, HostActor.Verb.STOP, Duration.ZERO));
     }
 
     private CompletionStage<VmReply> ask(String host, HostActor.Verb verb, Duration guestTime) {
-        return new LongRequests(desk, clusterState, host, Subject.ofVm(vm))
+        return new LongRequests(hostClient, clusterState, host, Subject.ofVm(vm))
                 .ask(
                         HOST_TIMEOUT.plus(guestTime),
                         "stopping VM " + vm,

@@ -14,7 +14,7 @@ import java.util.function.Function;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /** Sends a host the requests whose time grows with the size of a VM or a volume. */
-public record LongRequests(HostClient desk, ClusterState clusterState, String host, Subject subject) {
+public record LongRequests(HostClient hostClient, ClusterState clusterState, String host, Subject subject) {
     private static final Duration QUERY_TIMEOUT = Duration.ofSeconds(5);
 
     /** Pekko keeps a request for this long if its response is lost. */
@@ -29,7 +29,7 @@ public record LongRequests(HostClient desk, ClusterState clusterState, String ho
 
         return Watchdog.watch(
                 Background.shared(),
-                desk.ask(host, MAX_TIME, what, message),
+                hostClient.ask(host, MAX_TIME, what, message),
                 limit,
                 () -> query(false).thenApply(ProgressMeter.Report::activity),
                 () -> new ClusterException(
@@ -40,7 +40,8 @@ public record LongRequests(HostClient desk, ClusterState clusterState, String ho
 
     /** Asks for the progress. */
     public CompletionStage<ProgressMeter.Report> query(boolean cancel) {
-        return desk.hosts()
+        return hostClient
+                .hosts()
                 .<ProgressMeter.Query, ProgressMeter.Report>ask(
                         host,
                         ProgressMeter.NAME,

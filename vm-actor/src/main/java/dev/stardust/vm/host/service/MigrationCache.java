@@ -373,7 +373,7 @@ public final class MigrationCache implements AutoCloseable {
      * Returns a new path for a directory of links. It is next to the VM's record, so no worker can reach it and it is
      * deleted with the VM.
      */
-    public Path desk(ResolvedSpec vm) {
+    public Path newLinkDirectory(ResolvedSpec vm) {
         return records.resolve(vm.name()).resolve("known-" + UUID.randomUUID());
     }
 

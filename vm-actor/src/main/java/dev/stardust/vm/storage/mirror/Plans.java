@@ -28,7 +28,7 @@ final class Plans {
     private Inputs inputs;
     private CopyPlan plan;
 
-    /** A picture has no {@code equals}, so each new one leads to a new plan. */
+    /** A cluster state has no {@code equals}, so each new one leads to a new plan. */
     private record Inputs(ClusterState clusterState, MirrorEntry entry, Set<String> overdue) {}
 
     Plans(String name, MirrorHost.Planner planner) {

@@ -3,7 +3,6 @@ package dev.stardust.vm.worker.protocol;
 import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.stardust.chunk.store.file.Tool;
-import dev.stardust.vm.spec.driver.ContainerProfile;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -39,7 +38,7 @@ record LoopLayer(Path file, String device) implements AutoCloseable {
     /** Runs the shim as a node does, and returns its complaints. */
     String share(Path socket, int maxFiles, Path scratch) throws IOException {
         Path shim = scratch.resolve("stardust-shim");
-        try (InputStream in = ContainerProfile.class.getResourceAsStream("stardust-shim")) {
+        try (InputStream in = LoopLayer.class.getResourceAsStream("/dev/stardust/vm/machine/container/stardust-shim")) {
             Files.copy(in, shim, StandardCopyOption.REPLACE_EXISTING);
         }
         Files.setPosixFilePermissions(shim, PosixFilePermissions.fromString("rwx------"));
