@@ -64,7 +64,7 @@ class BundleDeclarationsTest {
                         Uploads.BEGIN,
                         call -> completedFuture(
                                 read("{'path': '%s'}".formatted(call.body().path()), Uploads.State.class)))
-                .on(DeploymentSnapshots.LIST, call -> completedFuture(List.of()))
+                .on(DeploymentSnapshots.LIST, call -> completedFuture(new DeploymentSnapshots.Snapshot[0]))
                 .on(Nodes.SELF, call -> completedFuture(read("{'name': 'node-1'}", Nodes.Self.class)))
                 .on(
                         Bundles.CHECK,

@@ -24,7 +24,6 @@ import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
-import java.util.List;
 import java.util.Map;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
@@ -88,7 +87,9 @@ final class AgentServer implements AutoCloseable {
                 .get();
         server = new ApiServer(
                 new Routes()
-                        .on(DeploymentSnapshots.LIST, call -> CompletableFuture.completedStage(List.of()))
+                        .on(
+                                DeploymentSnapshots.LIST,
+                                call -> CompletableFuture.completedStage(new DeploymentSnapshots.Snapshot[0]))
                         .on(Guests.BEGIN, call -> begin(call.body()))
                         .on(Guests.INPUT, this::input)
                         .on(

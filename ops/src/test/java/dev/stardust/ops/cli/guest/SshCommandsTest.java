@@ -77,7 +77,9 @@ class SshCommandsTest {
     private CliRun forwardTo(Output... parts) throws Exception {
         Queue<Output> left = new ConcurrentLinkedQueue<>(List.of(parts));
         Routes routes = new Routes()
-                .on(DeploymentSnapshots.LIST, call -> CompletableFuture.completedStage(List.of()))
+                .on(
+                        DeploymentSnapshots.LIST,
+                        call -> CompletableFuture.completedStage(new DeploymentSnapshots.Snapshot[0]))
                 .on(Guests.BEGIN, call -> CompletableFuture.completedFuture(IDLE))
                 .on(Guests.INPUT, call -> CompletableFuture.completedFuture(IDLE))
                 .on(
