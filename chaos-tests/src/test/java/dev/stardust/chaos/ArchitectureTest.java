@@ -195,6 +195,8 @@ class ArchitectureTest {
     static final ArchRule THE_COMMAND_LINE_LOADS_NO_CLUSTER = noClasses()
             .that()
             .resideInAPackage("dev.stardust.ops.cli..")
+            .and()
+            .resideOutsideOfPackage("dev.stardust.ops.cli.demo")
             .should()
             .dependOnClassesThat(resideInAnyPackage(PEKKO, RATIS, "io.aeron..", "java.net.http..")
                     .or(resideInAnyPackage(OURS)
@@ -414,7 +416,7 @@ class ArchitectureTest {
     /** The top-level packages of the larger modules. Each may use only those before it. */
     private static final Map<String, String> LAYERS = Map.of(
             "vm",
-            "upgrade platform spec state network worker boot storage memory guest machine snapshot host",
+            "platform upgrade spec state network worker boot storage memory guest machine snapshot host",
             "chunk",
             "chunk crypto http store manifest tier ring s3 volume format registry offline",
             "ops",

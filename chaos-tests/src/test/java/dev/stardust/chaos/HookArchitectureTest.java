@@ -11,17 +11,17 @@ import org.junit.jupiter.api.Test;
 
 /** Enforces that a host reaches the features of its VMs only through the list of hooks. */
 class HookArchitectureTest {
-    /** HostNetwork is exempt, because the public constructors of LocalVmHost take it. */
+    /** LocalVmHost passes the HostNetwork to its hooks, and Hibernation is the sleep itself. */
     private static final String FEATURES = "dev.stardust.(chunk.volume[.].*"
-            + "|vm.(volume|network|folder|persistence|guest|agent|image|hotplug|snapshot|container)"
-            + "[.](?!HostNetwork$).*"
+            + "|vm.(storage|network|memory.persistent|guest|boot|snapshot|machine.hotplug|machine.container)"
+            + "[.](?!HostNetwork$|sleep.Hibernation).*"
             + "|vm[.].*[.]((?!VmHook$)[A-Za-z]+Hook|HostDisks|DiskGrowth|VmNetworks|FreePorts|SleepPorts"
-            + "|SavedMemories|DaxWindows|BootKey|SpareLinks|Extras|VolumeMount))";
+            + "|SavedMemories|DaxWindows|BootKey|SpareLinks|MachineOptions|VolumeMount))";
 
     private static ArchRule namesNoFeature(String type) {
         return noClasses()
                 .that()
-                .haveNameMatching("dev.stardust.vm.host.service." + type + "([$].*)?")
+                .haveNameMatching("dev.stardust.vm.host." + type + "([$].*)?")
                 .should()
                 .dependOnClassesThat()
                 .haveNameMatching(FEATURES);
@@ -31,9 +31,9 @@ class HookArchitectureTest {
     void hostAdoptionAndSleepNameNoFeature() {
         JavaClasses classes = new ClassFileImporter()
                 .withImportOption(new ImportOption.DoNotIncludeTests())
-                .importPackages("dev.stardust.vm.host.service");
-        namesNoFeature("LocalVmHost").check(classes);
-        namesNoFeature("VmAdoption").check(classes);
+                .importPackages("dev.stardust.vm.host");
+        namesNoFeature("service.LocalVmHost").check(classes);
+        namesNoFeature("service.VmAdoption").check(classes);
         namesNoFeature("lifecycle.SleepSequence").check(classes);
         assertTrue(namesNoFeature("hook.DiskHook").evaluate(classes).hasViolation(), "the rule detects a feature");
     }

@@ -37,7 +37,7 @@ final class MessageComparisons {
                     "ExtFiles: ",
                     "BootCatalog: ",
                     "KernelPanic: ",
-                    "NodeParser: ",
+                    "DocumentParser: ",
                     "RepeatedWarnings: "),
             "the text is a keyword of a format or protocol, or a documented value of an API field",
             List.of(

@@ -22,11 +22,21 @@ final class PublicTypes {
     /** The types that {@code docs/reference/java-api.md} lists. */
     private static final Pattern SUPPORTED = Pattern.compile("ops\\.((client|resource)\\.\\w+|node\\.EmbeddedNode)");
 
-    /** JNR implements this interface in a class loader of its own. */
-    private static final Set<String> USED_BY_REFLECTION = Set.of("cluster.security.cipher.CryptoLibrary");
+    /** JNR implements the libraries in a class loader of its own. Ratis, Pekko and Logback create the others by name. */
+    private static final Set<String> USED_BY_REFLECTION = Set.of(
+            "cluster.security.cipher.CryptoLibrary",
+            "chunk.chunk.Blake3Library",
+            "migration.page.PageLibrary",
+            "cluster.kv.PromptGrpc",
+            "cluster.membership.RegistryDowning",
+            "ops.node.RepeatedWarnings");
 
-    /** The tests of the worker's server send it raw frames. */
-    private static final String USED_BY_TESTS = "vm.worker.protocol.Frames";
+    /** Tests in other packages use these. */
+    private static final Set<String> USED_BY_TESTS = Set.of(
+            "vm.worker.protocol.Frames",
+            "chunk.tier.memory.SharedView",
+            "vm.snapshot.bundle.BundleException",
+            "ops.cli.demo.Checker");
 
     private static final Pattern REFERENCE = Pattern.compile("dev/stardust/((?:[a-z0-9]+/)+)([A-Z]\\w*)");
 
@@ -35,7 +45,7 @@ final class PublicTypes {
     /** A type in the public signatures of a used type counts as used. */
     static Set<String> usedOnlyInTheirPackage(List<JavaClass> product, Iterable<JavaClass> users) throws IOException {
         Set<String> needed = new HashSet<>(USED_BY_REFLECTION);
-        needed.add(USED_BY_TESTS);
+        needed.addAll(USED_BY_TESTS);
         for (JavaClass user : users) {
             addTypesOfOtherPackages(user, needed);
         }

@@ -16,7 +16,7 @@ import org.agrona.concurrent.UnsafeBuffer;
  * @param eax the initial value of EAX
  * @param ebx the initial value of EBX
  */
-public record ProtectedMode(long eip, long eax, long ebx) implements EntryState {
+record ProtectedMode(long eip, long eax, long ebx) implements EntryState {
     private static final long CR0_PE_ET = 0x11;
     private static final long RFLAGS_RESERVED = 2;
 

@@ -15,7 +15,7 @@ import java.util.List;
 import java.util.regex.Pattern;
 
 /** Starts the resident JVM in the background after a plain JVM has run a command in its place. */
-public final class ResidentStarter {
+final class ResidentStarter {
     /** Each login session has its own resident JVM, and a script may open hundreds of sessions. */
     private static final int MAX_PER_USER = 4;
 

@@ -33,7 +33,7 @@ import java.util.function.Predicate;
  * Chooses which moves of each drained host's {@link DrainPlan} start now, a few at a time. Runs on the leader. It chooses
  * again after each step, because a deadline, {@code node ready} or an unavailable replica can change the plan.
  */
-public final class DrainController {
+final class DrainController {
     private static final int MAX_CONCURRENT_MOVES = 2;
     private static final RetryPolicy MOVES = RetryPolicy.everyMs(30_000);
 

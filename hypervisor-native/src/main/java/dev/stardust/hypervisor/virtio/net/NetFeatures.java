@@ -1,7 +1,7 @@
 package dev.stardust.hypervisor.virtio.net;
 
 /** The virtio-net feature bits that this device or its backend can offer (virtio 1.2, section 5.1.3). */
-public final class NetFeatures {
+final class NetFeatures {
     /** The device completes checksums that the driver left partial. */
     public static final long CSUM = 1L << 0;
 

@@ -31,7 +31,7 @@ import java.util.stream.Collectors;
  * test guests on three local nodes, migrates one, kills a node process and a whole host, and verifies each claim with
  * {@link Checker}. All steps use the public HTTP API.
  */
-public final class Demo {
+final class Demo {
     private static final int NODES = 3;
     private static final int STEPS = LinuxPart.STEPS + 9;
     private static final int START_TIMEOUT_MS = 120_000;

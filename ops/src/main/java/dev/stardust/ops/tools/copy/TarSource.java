@@ -14,7 +14,7 @@ import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
 
 /** A copy source that presents a tar stream as the contents of a directory. */
-public final class TarSource implements Source {
+final class TarSource implements Source {
     private static final int PIECE_BYTES = 64 << 10;
     private static final int MODES = 07777;
 

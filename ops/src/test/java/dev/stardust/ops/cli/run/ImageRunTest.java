@@ -40,7 +40,7 @@ class ImageRunTest {
     // Guarded by this.
     private final List<String> asked = new ArrayList<>();
     private final List<Map<String, Object>> output = new ArrayList<>();
-    /** The first request. A node that is too old to pull images responds with 404. */
+
     private static final String SEEK = "GET /v1/registries/seek?remote=false&name=alpine";
 
     private JsonNode vm;
@@ -75,7 +75,8 @@ class ImageRunTest {
                     vm = body;
                     yield Map.of("job", "j");
                 }
-                case SEEK -> null;
+                case SEEK -> Map.of("image", "alpine", "volumes", List.of());
+                case "GET /v1/deployment-snapshots" -> Map.of();
                 case "GET /v1/registries/seek?remote=false&name=ubuntu" ->
                     Map.of(
                             "reference",
