@@ -11,10 +11,10 @@ import org.junit.jupiter.api.Test;
 
 /** Enforces that a host reaches the features of its VMs only through the list of hooks. */
 class HookArchitectureTest {
-    /** LocalVmHost passes the HostNetwork to its hooks, and Hibernation is the sleep itself. */
+    /** LocalVmHost passes the HostNetwork to its hooks, and Hibernation and SleepImage are the sleep itself. */
     private static final String FEATURES = "dev.stardust.(chunk.volume[.].*"
             + "|vm.(storage|network|memory.persistent|guest|boot|snapshot|machine.hotplug|machine.container)"
-            + "[.](?!HostNetwork$|sleep.Hibernation).*"
+            + "[.](?!HostNetwork$|sleep[.](Hibernation|SleepImage)).*"
             + "|vm[.].*[.]((?!VmHook$)[A-Za-z]+Hook|HostDisks|DiskGrowth|VmNetworks|FreePorts|SleepPorts"
             + "|SavedMemories|DaxWindows|BootKey|SpareLinks|MachineOptions|VolumeMount))";
 
