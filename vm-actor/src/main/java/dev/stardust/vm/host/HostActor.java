@@ -157,6 +157,8 @@ public abstract class HostActor extends AbstractBehavior<HostActor.Command> {
     public record DeviceFaulted(DeviceFault fault) implements Command {}
 
     /**
+     * A VM reports its new state.
+     *
      * @param suspendsOrResumes whether a pause, a sleep or a wake is running or waiting
      * @param onlyOperation whether nothing but the VM's operations has changed
      */

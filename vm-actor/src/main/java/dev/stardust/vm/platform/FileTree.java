@@ -1,6 +1,5 @@
 package dev.stardust.vm.platform;
 
-
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;

@@ -1,6 +1,5 @@
 package dev.stardust.vm.platform;
 
-
 import dev.stardust.hypervisor.libc.HostFacts;
 import java.util.Optional;
 

@@ -1,6 +1,5 @@
 package dev.stardust.vm.storage;
 
-
 import dev.stardust.chunk.volume.Volume;
 import dev.stardust.hypervisor.boot.ImageReader;
 import dev.stardust.hypervisor.boot.IsoBootConfig;

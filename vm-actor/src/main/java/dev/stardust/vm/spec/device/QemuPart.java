@@ -1,6 +1,5 @@
 package dev.stardust.vm.spec.device;
 
-
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.hypervisor.machine.MachineException;
 import dev.stardust.hypervisor.virtio.blk.BlockBackend;

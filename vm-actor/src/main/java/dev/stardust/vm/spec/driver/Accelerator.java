@@ -1,7 +1,5 @@
 package dev.stardust.vm.spec.driver;
 
-
-
 /** A QEMU accelerator, under QEMU's own name. */
 public enum Accelerator {
     /** Software emulation, available on any host. */

@@ -1,6 +1,5 @@
 package dev.stardust.vm.spec.driver;
 
-
 import java.util.EnumSet;
 import java.util.Set;
 

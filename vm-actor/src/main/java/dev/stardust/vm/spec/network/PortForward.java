@@ -1,6 +1,5 @@
 package dev.stardust.vm.spec.network;
 
-
 import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import java.util.List;

@@ -1,6 +1,5 @@
 package dev.stardust.vm.spec.network;
 
-
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 

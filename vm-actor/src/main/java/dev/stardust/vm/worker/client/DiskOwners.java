@@ -1,6 +1,5 @@
 package dev.stardust.vm.worker.client;
 
-
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.volume.lazy.LazyDisks;
 import dev.stardust.cluster.background.Background;

@@ -1,6 +1,5 @@
 package dev.stardust.vm.worker.client;
 
-
 import dev.stardust.hypervisor.memory.ProcessMemory;
 import java.util.Collection;
 

@@ -1,6 +1,5 @@
 package dev.stardust.vm.worker.client;
 
-
 import dev.stardust.vm.worker.server.WorkerOp;
 import dev.stardust.vm.worker.server.WorkerRuntime;
 import java.io.IOException;

@@ -1,6 +1,5 @@
 package dev.stardust.vm.worker.client;
 
-
 import dev.stardust.vm.worker.protocol.MachineMarkers;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -1,6 +1,5 @@
 package dev.stardust.vm.worker.client;
 
-
 import dev.stardust.vm.platform.DataLayout;
 import dev.stardust.vm.platform.FileTree;
 import java.io.IOException;

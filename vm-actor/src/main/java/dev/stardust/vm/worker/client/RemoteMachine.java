@@ -1,6 +1,5 @@
 package dev.stardust.vm.worker.client;
 
-
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.cluster.background.Background;

@@ -1,7 +1,5 @@
 package dev.stardust.vm.worker.client;
 
-
-
 /** The node's handle on a worker's process or thread. It works even if the worker does not respond. */
 public interface RunningWorker {
     /** Returns the id of the process that contains the worker. */

@@ -1,6 +1,5 @@
 package dev.stardust.vm.worker.client;
 
-
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.store.SegmentDirectory;
 import dev.stardust.hypervisor.machine.EndCause;

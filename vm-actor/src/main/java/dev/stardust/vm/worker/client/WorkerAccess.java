@@ -1,6 +1,5 @@
 package dev.stardust.vm.worker.client;
 
-
 import dev.stardust.chunk.store.file.SealedJson;
 import dev.stardust.vm.spec.device.Nic;
 import dev.stardust.vm.spec.network.PortForward;

@@ -1,6 +1,5 @@
 package dev.stardust.vm.worker.client;
 
-
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;

@@ -1,6 +1,5 @@
 package dev.stardust.vm.worker.client;
 
-
 import dev.stardust.vm.platform.DataLayout;
 import java.io.IOException;
 import java.nio.file.DirectoryStream;

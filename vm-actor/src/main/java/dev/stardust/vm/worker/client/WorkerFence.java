@@ -1,6 +1,5 @@
 package dev.stardust.vm.worker.client;
 
-
 import dev.stardust.hypervisor.libc.DeadManTimer;
 import dev.stardust.vm.worker.protocol.Protocol;
 import dev.stardust.vm.worker.protocol.WorkerException;

@@ -1,6 +1,5 @@
 package dev.stardust.vm.worker.client;
 
-
 import dev.stardust.chunk.store.SegmentDirectory;
 import dev.stardust.hypervisor.sandbox.Landlock;
 import dev.stardust.vm.platform.DataLayout;

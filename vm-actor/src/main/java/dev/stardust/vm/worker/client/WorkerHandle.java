@@ -1,6 +1,5 @@
 package dev.stardust.vm.worker.client;
 
-
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.crypto.Keyring;
 import dev.stardust.cluster.background.Lane;

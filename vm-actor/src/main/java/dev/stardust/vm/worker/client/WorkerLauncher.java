@@ -1,6 +1,5 @@
 package dev.stardust.vm.worker.client;
 
-
 import dev.stardust.vm.platform.ProcessId;
 import java.io.IOException;
 import java.nio.file.Path;

@@ -1,6 +1,5 @@
 package dev.stardust.vm.worker.client;
 
-
 import dev.stardust.hypervisor.libc.HostFacts;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.hypervisor.libc.JvmOptions;

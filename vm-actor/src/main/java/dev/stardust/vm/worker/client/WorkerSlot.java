@@ -1,6 +1,5 @@
 package dev.stardust.vm.worker.client;
 
-
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.vm.worker.protocol.MachineInfo;
 import java.util.ArrayList;

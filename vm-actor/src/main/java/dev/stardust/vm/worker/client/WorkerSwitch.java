@@ -1,6 +1,5 @@
 package dev.stardust.vm.worker.client;
 
-
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.vm.spec.driver.Capability;
 import dev.stardust.vm.worker.protocol.CreateMachine;

@@ -1,6 +1,5 @@
 package dev.stardust.vm.worker.client;
 
-
 import dev.stardust.vm.spec.driver.Capability;
 import dev.stardust.vm.worker.protocol.CreateMachine;
 import java.nio.file.Path;

@@ -1,6 +1,5 @@
 package dev.stardust.vm.worker.client;
 
-
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.hypervisor.libc.DeadManTimer;

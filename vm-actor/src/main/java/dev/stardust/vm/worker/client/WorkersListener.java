@@ -1,6 +1,5 @@
 package dev.stardust.vm.worker.client;
 
-
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.vm.worker.protocol.DeviceFault;
 import dev.stardust.vm.worker.protocol.MachineInfo;

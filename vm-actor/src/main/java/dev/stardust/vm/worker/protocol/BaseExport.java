@@ -1,7 +1,5 @@
 package dev.stardust.vm.worker.protocol;
 
-
-
 /**
  * The worker operations that capture a VM for a base or snapshot: their names and reply types. The worker writes guest
  * RAM to a directory, because the node cannot read it directly, and freezes the disks. It pre-copies RAM while the

@@ -1,7 +1,5 @@
 package dev.stardust.vm.worker.protocol;
 
-
-
 /**
  * Reports that a guest driver violated a device's protocol. The device stays stopped until the driver resets it.
  *

@@ -1,6 +1,5 @@
 package dev.stardust.vm.worker.protocol;
 
-
 import dev.stardust.chunk.volume.DiskLayers;
 import dev.stardust.hypervisor.machine.MachineSpec;
 import dev.stardust.vm.spec.DiskLimit;

@@ -1,6 +1,5 @@
 package dev.stardust.vm.worker.protocol;
 
-
 import dev.stardust.chunk.volume.DiskResizer;
 import dev.stardust.chunk.volume.MachineDisk;
 

@@ -1,6 +1,5 @@
 package dev.stardust.vm.worker.protocol;
 
-
 import dev.stardust.chunk.volume.lazy.LazyFile;
 import dev.stardust.hypervisor.libc.Errno;
 import dev.stardust.hypervisor.libc.Libc;

@@ -1,6 +1,5 @@
 package dev.stardust.vm.worker.protocol;
 
-
 import java.util.List;
 
 /**

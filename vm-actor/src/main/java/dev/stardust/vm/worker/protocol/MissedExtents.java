@@ -1,6 +1,5 @@
 package dev.stardust.vm.worker.protocol;
 
-
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.chunk.ChunkId;
 import java.util.function.BiConsumer;

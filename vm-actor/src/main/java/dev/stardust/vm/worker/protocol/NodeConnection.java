@@ -1,6 +1,5 @@
 package dev.stardust.vm.worker.protocol;
 
-
 import java.io.IOException;
 import java.nio.channels.SocketChannel;
 import java.util.ArrayDeque;

@@ -1,6 +1,5 @@
 package dev.stardust.vm.worker.protocol;
 
-
 import java.io.File;
 import java.nio.charset.StandardCharsets;
 import java.util.zip.CRC32C;

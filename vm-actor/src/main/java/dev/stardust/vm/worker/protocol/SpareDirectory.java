@@ -1,6 +1,5 @@
 package dev.stardust.vm.worker.protocol;
 
-
 import java.nio.file.Path;
 
 /** The placeholder VM directory of a dedicated worker that is started before its VM is known. */

@@ -1,6 +1,5 @@
 package dev.stardust.vm.worker.protocol;
 
-
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.hypervisor.machine.MachineException;
 import java.io.UncheckedIOException;

@@ -1,6 +1,5 @@
 package dev.stardust.vm.worker.protocol;
 
-
 import dev.stardust.chunk.store.file.SealedJson;
 import dev.stardust.vm.platform.ProcessId;
 import java.io.IOException;
