@@ -132,19 +132,7 @@ final class UpgradeCommand implements Callable<Integer>, Need.Declared {
         Member second = cluster.start("node-2", ports + 10, older);
         cluster.init(first);
         cluster.join(second, first);
-        run(
-                first,
-                "run",
-                "-d",
-                "--name",
-                LINUX,
-                "--memory",
-                "96MiB",
-                "--host",
-                "node-1",
-                "busybox",
-                "sleep",
-                "1000000");
+        runLinux(first);
         leaveIdleVms(first);
         UpgradeApplication application = new UpgradeApplication(cluster, first);
         UpgradeWriter writer = new UpgradeWriter(cluster, first);
@@ -207,7 +195,10 @@ final class UpgradeCommand implements Callable<Integer>, Need.Declared {
         });
         step("a sleeping VM wakes, and a stopped layered VM starts", () -> resumeIdleVms(first));
         step("the replicated volume has its data, and becomes a mirror", () -> writer.start(first));
-        step("the nodes work together", () -> workTogether(first, third));
+        step("the nodes work together", () -> {
+            runLinux(first);
+            workTogether(first, third);
+        });
         step("the replicated volume survives its host", () -> writer.failOver(first, second));
     }
 
@@ -245,6 +236,10 @@ final class UpgradeCommand implements Callable<Integer>, Need.Declared {
 
     private String run(Member asked, String... arguments) {
         return cluster.run(asked, arguments);
+    }
+
+    private void runLinux(Member on) {
+        run(on, "run", "-d", "--name", LINUX, "--memory", "96MiB", "--host", on.name(), "busybox", "sleep", "1000000");
     }
 
     private void runGuest(Member asked, String vm, Member on) {
