@@ -7,6 +7,7 @@
 #include "mounts.h"
 #include "persistent/persistent.h"
 #include "poll.h"
+#include "window.h"
 #include "workload.h"
 
 #include <fcntl.h>
@@ -99,6 +100,7 @@ void power_go_on(void) {
     end_all();
     persistent_end();
     mounts_end();
+    window_power_off(wanted == AGAIN);
     reboot(wanted == AGAIN ? RB_AUTOBOOT : RB_POWER_OFF);
     reboot((int)RB_HALT_SYSTEM); /* Fallback if the request is unsupported. */
 }

@@ -8,8 +8,10 @@
 
 #include <fcntl.h>
 #include <glob.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/io.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
 #include <unistd.h>
@@ -18,6 +20,8 @@
 #define DEVICE BUS "/region*/namespace*/block/pmem*"
 
 enum { PATH_BYTES = 256 };
+/* Offsets in the ACPI table FADT, and the bit that enters sleep type 0, which is "off" in QEMU. */
+enum { OEM_ID = 10, CONTROL_PORT = 64, RESET_PORT = 120, RESET_VALUE = 128, SLEEP_ENABLE = 1 << 13 };
 
 static bool find(const char *pattern, char *path) {
     glob_t found = {0};
@@ -62,4 +66,22 @@ bool window_find(char *path, size_t length) {
     sysfs_write("write through", "%s/queue/write_cache", found);
     snprintf(path, length, "/dev%s", strrchr(found, '/'));
     return make_read_only(path);
+}
+
+void window_power_off(bool again) {
+    uint8_t fadt[RESET_VALUE + 1];
+    int fd = window_name() == NULL ? -1 : open("/sys/firmware/acpi/tables/FACP", O_RDONLY | O_CLOEXEC);
+    bool qemu = read(fd, fadt, sizeof fadt) == sizeof fadt && memcmp(fadt + OEM_ID, "BOCHS", 5) == 0;
+    close(fd);
+    uint16_t port;
+    memcpy(&port, fadt + (again ? RESET_PORT : CONTROL_PORT), sizeof port);
+    if (!qemu || ioperm(port, 2, 1) < 0) {
+        return;
+    }
+    if (again) {
+        outb(fadt[RESET_VALUE], port);
+    } else {
+        outw(SLEEP_ENABLE, port);
+    }
+    sleep(1); /* QEMU stops the CPU a moment later. */
 }

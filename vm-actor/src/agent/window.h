@@ -9,5 +9,10 @@
 bool window_find(char *path, size_t length);
 /* Returns the name of the block device, such as "pmem0", or NULL. It changes nothing. */
 const char *window_name(void);
+/*
+ * Powers off or resets a QEMU machine that has a window, and returns on any other. Linux would first flush the window, which
+ * hangs after a restore, because QEMU does not save the device's queue.
+ */
+void window_power_off(bool again);
 
 #endif

@@ -67,6 +67,10 @@ class PortableDaxTest {
     void layersStayMappedAndReadOnlyAcrossAMigration() throws Exception {
         importImage(1);
         new DensityWalk(this::out).take(DensityWalk.Step.MIGRATE, DensityWalk.Step.OVERWRITE);
+
+        // Linux would flush the window first, which hangs once QEMU has restored the machine.
+        pair.shell("dense", "(sleep 1; busybox poweroff) >/dev/null 2>&1 &");
+        out("wait dense");
     }
 
     @Test

@@ -11,6 +11,10 @@ import java.util.regex.Pattern;
 /** Parses durations as Docker and Compose write them, such as {@code 90s}, {@code 1.5h}, {@code 1m30s} and {@code 7d}. */
 public final class Durations {
     private static final Pattern PART = Pattern.compile("(" + Sizes.NUMBER + ")(ns|us|ms|s|m|h|d|w)");
+
+    /** Matches text that {@link #parse} accepts, for schemas. */
+    public static final Pattern PATTERN = Pattern.compile("(" + PART + "){1,8}");
+
     private static final Map<String, String> SECONDS = Map.of(
             "ns", "1e-9", "us", "1e-6", "ms", "1e-3", "s", "1", "m", "60", "h", "3600", "d", "86400", "w", "604800");
 

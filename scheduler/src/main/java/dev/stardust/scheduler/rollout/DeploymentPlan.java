@@ -165,7 +165,7 @@ public final class DeploymentPlan {
             throw new ClusterException(
                     ErrorCode.CONFLICT,
                     "plan " + options.plan()
-                            + " is out of date: the cluster or the file has changed. Create a new plan with --dry-run");
+                            + " is out of date: the cluster or the file has changed. Create a new plan with 'stardust plan'");
         }
         return plan;
     }

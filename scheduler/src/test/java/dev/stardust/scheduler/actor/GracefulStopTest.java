@@ -22,6 +22,7 @@ import dev.stardust.vm.state.ResolvedSpec;
 import dev.stardust.vm.state.VmEntry;
 import java.util.ArrayDeque;
 import java.util.List;
+import java.util.Optional;
 import java.util.Queue;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
@@ -33,7 +34,7 @@ final class GracefulStopTest {
 
     private final List<String> requests = new CopyOnWriteArrayList<>();
 
-    /** The host gives {@code first} as its first reply, and reports the states in their order. */
+    /** The host gives {@code first} as its first reply, or none for null, and reports the states in their order. */
     private VmReply stop(int level, Integer timeS, VmReply first, VmState... states) {
         ResolvedSpec spec = ResolvedSpec.builder()
                 .name("v")
@@ -64,7 +65,7 @@ final class GracefulStopTest {
                     describe.replyTo().tell(new HostActor.HostReport("a", List.of(view), false));
                 } else if (message instanceof HostActor.LifecycleRequest act) {
                     requests.add(act.verb() + " " + act.patienceS());
-                    act.replyTo().tell(requests.size() == 1 ? first : DONE);
+                    Optional.ofNullable(requests.size() == 1 ? first : DONE).ifPresent(act.replyTo()::tell);
                 }
             }));
             return new GracefulStop(hostClient, clusterState, "v", timeS, StopCause.requestedBy("ann"))
@@ -78,6 +79,12 @@ final class GracefulStopTest {
     void theHostDoesAllTheWork() {
         assertEquals(DONE, stop(HostEntry.LEVEL, 300, DONE));
         assertEquals(List.of("END 300"), requests);
+    }
+
+    @Test
+    void aStopEndsAlthoughTheRestartedHostNeverReplies() {
+        assertEquals(DONE, stop(HostEntry.LEVEL, 300, null, VmState.RUNNING, VmState.ENDED, VmState.ENDED));
+        assertEquals(List.of("END 300", "running", "ended", "ended"), requests);
     }
 
     @Test

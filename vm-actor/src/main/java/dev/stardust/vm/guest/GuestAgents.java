@@ -160,6 +160,9 @@ public final class GuestAgents {
                 listener.statusChanged(vm, known.supervisor.view());
                 return;
             }
+            if (StartSource.of(spec) instanceof StartSource.Restore source && !source.isCachedBoot()) {
+                booting.remove(vm); // The guest has resumed with its command, which a stop must signal.
+            }
             Guest guest = new Guest(vm, spec, network);
             guests.put(vm, guest);
             perform(guest, guest.supervisor.begin());

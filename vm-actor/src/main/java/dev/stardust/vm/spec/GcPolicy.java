@@ -27,7 +27,6 @@ public record GcPolicy(int idleS, List<String> before, int timeoutS) {
     private static final int MIN_IDLE_S = 10;
     static final int MAX_IDLE_S = 24 * 3600;
     private static final Pattern OPERATION = Pattern.compile(String.join("|", OPERATIONS));
-    private static final Pattern TIME = Pattern.compile("[1-9][0-9]{0,4}[smh]");
 
     public GcPolicy {
         before = OPERATIONS.stream().filter(before::contains).toList();
@@ -59,13 +58,14 @@ public record GcPolicy(int idleS, List<String> before, int timeoutS) {
     }
 
     static OptionalInt seconds(FieldReader in, String field, int min, int max, String rule) {
-        String text = in.text(field, null, TIME, rule);
+        String text = in.text(field, null, Durations.PATTERN, rule);
         if (text == null) {
             return OptionalInt.empty();
         }
         int seconds = Durations.seconds(text).orElseThrow();
         if (seconds < min || seconds > max) {
             in.error(field, "expected " + rule + ", got '" + text + "'");
+            return OptionalInt.empty();
         }
         return OptionalInt.of(seconds);
     }

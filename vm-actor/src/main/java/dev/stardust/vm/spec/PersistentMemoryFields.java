@@ -1,6 +1,5 @@
 package dev.stardust.vm.spec;
 
-import dev.stardust.cluster.text.Durations;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
@@ -9,7 +8,6 @@ import java.util.regex.Pattern;
 final class PersistentMemoryFields {
     private static final String FIELD = "persistentMemory";
     private static final Pattern DURABILITY = Pattern.compile("local|replicated");
-    private static final Pattern INTERVAL = Pattern.compile("[1-9][0-9]{0,4}[smh]");
     private static final String INTERVAL_RULE = "an interval from 1s to 24h, like 30s or 5m";
 
     /** Linux keeps 64 bytes of RAM for each page of 4096 bytes. */
@@ -71,12 +69,8 @@ final class PersistentMemoryFields {
     }
 
     private static int saveEveryS(FieldReader in) {
-        String text = in.text("saveEvery", "30s", INTERVAL, INTERVAL_RULE);
-        int seconds = Durations.seconds(text).orElseThrow();
-        if (seconds > PersistentMemory.MAX_SAVE_INTERVAL_S) {
-            in.error("saveEvery", "expected " + INTERVAL_RULE + ", got '" + text + "'");
-        }
-        return Math.min(seconds, PersistentMemory.MAX_SAVE_INTERVAL_S);
+        return GcPolicy.seconds(in, "saveEvery", 1, PersistentMemory.MAX_SAVE_INTERVAL_S, INTERVAL_RULE)
+                .orElse(30);
     }
 
     /** Expands the short form {@code SIZE,KEY=VALUE,...}. */

@@ -5,6 +5,8 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.cluster.json.JsonMappers;
 import dev.stardust.vm.guest.agent.FakeAgent;
 import dev.stardust.vm.guest.agent.GuestCommand;
 import dev.stardust.vm.host.GuestView;
@@ -16,6 +18,7 @@ import dev.stardust.vm.spec.MachineOptions;
 import dev.stardust.vm.spec.Workload;
 import dev.stardust.vm.state.ImageBoot;
 import dev.stardust.vm.state.ImageLinux;
+import dev.stardust.vm.state.Json;
 import dev.stardust.vm.state.ResolvedSpec;
 import java.net.StandardProtocolFamily;
 import java.net.UnixDomainSocketAddress;
@@ -163,6 +166,19 @@ public class GuestAgentsTest {
         guests.agents().vmStopped("web", "it has migrated");
 
         guests.agents().vmRunning("web", spec, GuestAddresses.NONE);
+        Future<Void> asked = guests.agents().shutDown("web", null).toCompletableFuture();
+        try (FakeAgent agent = new FakeAgent(directory.resolve(AgentConnector.PORT))) {
+            asked.get(LIMIT_S, TimeUnit.SECONDS);
+            assertTrue(agent.asked().contains("shut down"));
+        }
+    }
+
+    @Test
+    void aShutdownWaitsForTheAgentOfARestoredGuest() throws Exception {
+        ObjectNode stored = JsonMappers.STRICT.valueToTree(spec(workload(Map.of(), null)));
+        stored.put("base", "s").put("memory", "aa").put("state", "bb").put("itself", true);
+        guests.agents().vmStarting("web");
+        guests.agents().vmRunning("web", Json.read(stored.toString(), ResolvedSpec.class), GuestAddresses.NONE);
         Future<Void> asked = guests.agents().shutDown("web", null).toCompletableFuture();
         try (FakeAgent agent = new FakeAgent(directory.resolve(AgentConnector.PORT))) {
             asked.get(LIMIT_S, TimeUnit.SECONDS);

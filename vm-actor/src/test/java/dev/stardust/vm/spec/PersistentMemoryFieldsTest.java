@@ -32,7 +32,7 @@ class PersistentMemoryFieldsTest {
     @ValueSource(
             strings = {
                 "'64MiB,max=1GiB,reserve=0,durability=replicated,saveEvery=5m'",
-                "'max=1g, size=64, reserve=0MiB, durability=replicated, saveEvery=300s'",
+                "'max=1g, size=64, reserve=0MiB, durability=replicated, saveEvery=4m60s'",
                 "{size: 64MiB, max: 1GiB, reserve: 0, durability: replicated, saveEvery: 5m}"
             })
     void stringAndMapAreEquivalent(String value) {

@@ -1,5 +1,6 @@
 package dev.stardust.vm.host.service;
 
+import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.vm.host.HostActor;
@@ -42,8 +43,36 @@ public record GracefulStop(
         String host = clusterState.requireAlive(vm);
         Duration limit = gracePeriod(clusterState.vms().get(vm).spec(), timeS).plus(FLUSH_TIME);
         return clusterState.hosts().get(host).level() >= HostEntry.GRACEFUL_STOP_LEVEL
-                ? ask(host, HostActor.Verb.END, limit)
+                ? end(host, limit)
                 : stopOnOlderHost(host, limit);
+    }
+
+    /** A host whose node restarts completes the stop, but never replies. */
+    private CompletionStage<VmReply> end(String host, Duration limit) {
+        CompletableFuture<VmReply> result =
+                ask(host, HostActor.Verb.END, limit).toCompletableFuture().copy();
+        watch(host, result, false);
+        return result;
+    }
+
+    /** Completes {@code result} once the VM was down twice in a row, so that a reply on its way arrives first. */
+    private void watch(String host, CompletableFuture<VmReply> result, boolean wasDown) {
+        Background.shared().after("graceful-stop", RetryPolicy.STEADY.delayMs(), () -> {
+            if (!result.isDone()) {
+                hostClient.look(host, vm).thenAccept(view -> {
+                    boolean down = view.filter(seen -> seen.in(VmState.STOPPED, VmState.ENDED, VmState.FAILED))
+                            .isPresent();
+                    if (!down || !wasDown) {
+                        watch(host, result, down);
+                    } else if (view.get().in(VmState.FAILED)) {
+                        result.complete(VmReply.failed(
+                                vm, ErrorCode.INTERNAL, view.get().reason()));
+                    } else {
+                        result.complete(VmReply.done(vm));
+                    }
+                });
+            }
+        });
     }
 
     /** For {@code END}, a host of 0.4 ignores the grace period of the request, and loses the command's exit code. */
