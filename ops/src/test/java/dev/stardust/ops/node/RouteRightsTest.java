@@ -422,6 +422,11 @@ class RouteRightsTest {
 
         registry.publish("second-version");
         assertContains("image: ann-app", prepare("ann", "ann-shop", "image: app"));
+        assertEquals(
+                2,
+                auditOf("ann").stream()
+                        .filter(line -> line.contains("/secrets/"))
+                        .count());
         assertContains("first-version", read.apply("/images/ann-app"));
         assertContains("image: ann-app", prepare("ann", "ann-shop", "image: app, pull_policy: always"));
         assertContains("second-version", read.apply("/images/ann-app"));

@@ -21,7 +21,7 @@ import java.util.stream.Stream;
 
 /** Decides which requests go into the audit log, and describes them. Bodies and queries are left out, because they may hold secrets. Thread-safe. */
 final class Auditor {
-    /** The operations that get no event, but that open a console, change a secret or an address, or hand out state or credentials. */
+    /** The operations that get no event, but that open a console, change an address, or hand out state or credentials. */
     private static final Set<Operation<?, ?>> SENSITIVE = Set.of(
             Guests.CONSOLE,
             Dashboard.TICKET,
@@ -32,7 +32,6 @@ final class Auditor {
             Clusters.BACKUP,
             Clusters.METRICS_TOKEN,
             Clusters.RECONNECT,
-            Secrets.STAGE,
             Deployments.KEEP_PLAN);
 
     private static final long REPEAT_MS = 60_000;
@@ -52,7 +51,9 @@ final class Auditor {
 
     /** Records a request before it runs, and returns whether its failure belongs in the log too. */
     boolean accepted(Operation<?, ?> operation, Call<?> call, Origin origin) {
-        boolean records = operation.audited() || (SENSITIVE.contains(operation) && isNew(origin, origin.line()));
+        boolean records = operation.audited()
+                || operation.equals(Secrets.STAGE)
+                || (SENSITIVE.contains(operation) && isNew(origin, origin.line()));
         if (records) {
             add(origin, nameIn(call), "accepted", null);
         }

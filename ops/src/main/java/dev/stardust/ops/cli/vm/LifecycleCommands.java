@@ -95,7 +95,7 @@ public final class LifecycleCommands {
         }
 
         final void stop(ApiClient client, String vm) {
-            if (timeS != null && timeS <= 0) {
+            if (timeS != null && timeS == 0) {
                 client.ask(Vms.STOP, null, vm);
             } else {
                 Jobs.await(client, startJob(client, vm), "", job -> {});
@@ -105,7 +105,9 @@ public final class LifecycleCommands {
         /** The job reports a missing VM, so NOT_FOUND at its start means that the node lacks the route. */
         private JsonNode startJob(ApiClient client, String vm) {
             try {
-                return client.tree(Vms.GRACEFUL_STOP, null, timeS == null ? "" : Vms.TIME + "=" + timeS, vm);
+                // The node lowers a longer time to its limit.
+                String query = timeS == null ? "" : Vms.TIME + "=" + (timeS < 0 ? Integer.MAX_VALUE : timeS);
+                return client.tree(Vms.GRACEFUL_STOP, null, query, vm);
             } catch (CliException e) {
                 throw e.exitCode() != CliException.NOT_FOUND
                         ? e

@@ -137,6 +137,12 @@ class ScriptedNodeTest {
     }
 
     @Test
+    void aNegativeTimeWaitsAsLongAsPossible() throws IOException {
+        run("stop -t -1 web", "200 {'name': 'web', 'state': 'unknown'}", "202 {'job': '1'}", "200 {'state': 'done'}");
+        assertEquals("graceful-stop?time=" + Integer.MAX_VALUE, lastSegments().get(1));
+    }
+
+    @Test
     void stopNamesTheRemedyForANodeWithoutTheRoute() throws IOException {
         CliRun run = run(
                 "stop web",
