@@ -43,7 +43,8 @@ public final class Durations {
     /** Like {@link #parse}, in seconds. It rounds up, because 0 often means "never", and caps the result to an {@code int}. */
     public static OptionalInt seconds(String text) {
         return parse(text).stream()
-                .mapToInt(time -> (int) Math.min(Integer.MAX_VALUE, time.toSeconds() + (time.getNano() > 0 ? 1 : 0)))
+                .mapToInt(time -> (int) Math.min(
+                        Integer.MAX_VALUE, time.plusSeconds(1).minusNanos(1).toSeconds()))
                 .findAny();
     }
 }

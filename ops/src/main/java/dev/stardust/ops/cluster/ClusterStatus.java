@@ -82,7 +82,7 @@ public record ClusterStatus(
                 ring.map(now -> singleCopies(identity, kvStore, chunkNode, state, CopyEntry.due(now, state)))
                         .orElse(null),
                 state.full().stream().map(state::hostName).sorted().toList(),
-                switching(tlsStage, state),
+                switching(state),
                 losses(state, kvStore.voters()),
                 CpuBaseline.difference(state).orElse(null),
                 DefaultReplication.awaitingStart(state));
@@ -112,7 +112,7 @@ public record ClusterStatus(
     }
 
     /** Returns the hosts that still accept plain text, or null unless a switch to TLS is unfinished. */
-    private static List<Nodes.Switching> switching(TlsStage tlsStage, ClusterState state) {
+    private static List<Nodes.Switching> switching(ClusterState state) {
         if (state.find(Kind.SETTINGS, Kind.SECURED_BY).isEmpty()) {
             return null;
         }

@@ -8,7 +8,6 @@ import dev.stardust.chunk.manifest.RawFile;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.vm.boot.KernelFile;
 import dev.stardust.vm.boot.secure.SignedExecutable;
-import dev.stardust.vm.state.StateCache;
 import dev.stardust.vm.state.StoredFile;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -18,11 +17,9 @@ import java.nio.file.Path;
  * Stores files as replicated chunks in the cluster. The chunks are durable on return, but nothing refers to them yet.
  */
 final class ChunkedFileWriter {
-    private final StateCache stateCache;
     private final ChunkNode chunkNode;
 
-    ChunkedFileWriter(StateCache stateCache, ChunkNode chunkNode) {
-        this.stateCache = stateCache;
+    ChunkedFileWriter(ChunkNode chunkNode) {
         this.chunkNode = chunkNode;
     }
 

@@ -149,7 +149,7 @@ public record ImageImports(
 
     private Stored storeFlat(Path file, String known, BootRequest boot, String whyFlat, ClusterState state, Job job)
             throws IOException {
-        ChunkedFileWriter ring = new ChunkedFileWriter(stateCache.get(), chunkNode.get());
+        ChunkedFileWriter ring = new ChunkedFileWriter(chunkNode.get());
         Path temporary = DataLayout.temporary(settings.data());
         try (TempDirectory work = TempDirectory.create(settings);
                 DiskFile given = DiskFile.open(file, known, temporary);

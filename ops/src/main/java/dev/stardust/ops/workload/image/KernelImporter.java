@@ -52,14 +52,7 @@ public record KernelImporter(
         return stateCache
                 .current()
                 .thenApplyAsync(
-                        state -> store(
-                                new ChunkedFileWriter(stateCache, chunkNode),
-                                request.name(),
-                                file,
-                                modules,
-                                state,
-                                job),
-                        io)
+                        state -> store(new ChunkedFileWriter(chunkNode), request.name(), file, modules, state, job), io)
                 .thenCompose(this::register);
     }
 

@@ -115,7 +115,7 @@ final class PublishedImagePull {
         ImageChunks chunks = download.list(image.diskId(), bootFiles, image.bootSetId());
         List<ChunkId> all = chunks.all();
         // A guest reads any chunk that the cluster has, even before the site has supplied it.
-        ImageLoad load = trusted && !loadsFromElsewhere && loadsLazily(state, download, chunks)
+        ImageLoad load = trusted && !loadsFromElsewhere && loadsLazily(download, chunks)
                 ? new ImageLoad(pinned, chunkNode.host())
                 : null;
         int needed = load == null
@@ -220,7 +220,7 @@ final class PublishedImagePull {
     }
 
     /** Any host may have to continue the download, so it must need neither a local directory nor credentials. */
-    private boolean loadsLazily(ClusterState state, Download download, ImageChunks chunks) throws IOException {
+    private boolean loadsLazily(Download download, ImageChunks chunks) throws IOException {
         return request.lazy()
                 && request.archive() == null
                 && ImageAddress.isWeb(source)

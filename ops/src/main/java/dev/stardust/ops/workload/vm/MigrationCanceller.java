@@ -82,7 +82,7 @@ final class MigrationCanceller {
             // If the VM has moved after all, the VMs that share its volumes must follow it.
             return host.equals(source) ? cancelLaterSteps() : CompletableFuture.completedStage(null);
         }
-        return cancel(state, host).thenCompose(sent -> retry.later(this::poll, this::poll));
+        return cancel(host).thenCompose(sent -> retry.later(this::poll, this::poll));
     }
 
     /** Polls again after a deletion, because the leader may already have repeated the cancelled step. */
@@ -94,7 +94,7 @@ final class MigrationCanceller {
     }
 
     /** The response does not matter: the next poll shows the result. */
-    private CompletionStage<?> cancel(ClusterState state, String host) {
+    private CompletionStage<?> cancel(String host) {
 
         return MigrationClient.requestCancel(actors, host, vm).exceptionally(unanswered -> null);
     }

@@ -73,7 +73,7 @@ public final class SharedDirectories {
         return new SharedDirectory(tag, tag + SOCKET);
     }
 
-    /** Like {@link #add(Path, String, BindMount)}, for a machine that may have a DAX window. */
+    /** Starts serving one more directory for a running machine, which may have a DAX window. */
     public void add(Path vm, String tag, BindMount directory, boolean mapsLayers) throws IOException {
         start(Virtiofsd.find(), vm, tag, directory, mapsLayers);
     }

@@ -23,7 +23,9 @@ public final class LazyRam implements Arrival {
     public static final Path DEVICE = Path.of("/dev/userfaultfd");
 
     /** From {@code linux/userfaultfd.h}: USERFAULTFD_IOC_NEW, UFFDIO_API, UFFDIO_REGISTER, UFFDIO_WAKE. */
-    public static final long[] IOCTLS = {0xAA00, 0xC018_AA3FL, 0xC020_AA00L, 0x8010_AA02L};
+    public static long[] ioctls() {
+        return new long[] {0xAA00, 0xC018_AA3FL, 0xC020_AA00L, 0x8010_AA02L};
+    }
 
     public static final String LIBRARY = "/dev/stardust/vm/worker/protocol/libarrive.so";
 

@@ -65,7 +65,7 @@ final class WorkerSyscalls {
      *     filter
      */
     static Seccomp filter(boolean connects, boolean arrives) {
-        Seccomp filter = arrives ? others(LazyRam.IOCTLS).allow(Syscall.SECCOMP) : others();
+        Seccomp filter = arrives ? others(LazyRam.ioctls()).allow(Syscall.SECCOMP) : others();
         // virtiofsd receives file descriptors through sendmsg.
         return connects ? filter.allow(Syscall.CONNECT, Syscall.SENDMSG) : filter;
     }
