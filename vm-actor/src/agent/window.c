@@ -69,8 +69,11 @@ bool window_find(char *path, size_t length) {
 }
 
 void window_power_off(bool again) {
-    uint8_t fadt[RESET_VALUE + 1];
+    uint8_t fadt[RESET_VALUE + 1] = {0};
     int fd = window_name() == NULL ? -1 : open("/sys/firmware/acpi/tables/FACP", O_RDONLY | O_CLOEXEC);
+    if (fd < 0) {
+        return;
+    }
     bool qemu = read(fd, fadt, sizeof fadt) == sizeof fadt && memcmp(fadt + OEM_ID, "BOCHS", 5) == 0;
     close(fd);
     uint16_t port;

@@ -55,7 +55,7 @@ public final class SingleChunks {
     }
 
     /** Resets the countdown for a new pass, which visits the same chunks again. */
-    public void anew() {
+    public void beginPass() {
         given = 0;
     }
 

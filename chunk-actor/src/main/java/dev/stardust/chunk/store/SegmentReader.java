@@ -73,7 +73,7 @@ public final class SegmentReader implements AutoCloseable {
     }
 
     /** Returns the owner's latest repair note for a damaged chunk. */
-    public Optional<RepairNote> mended(ChunkId id) {
+    public Optional<RepairNote> repairNote(ChunkId id) {
         return RepairNote.read(directory, id);
     }
 

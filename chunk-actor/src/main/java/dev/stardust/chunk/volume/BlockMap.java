@@ -52,12 +52,13 @@ final class BlockMap {
     /**
      * Reads the map of a file.
      *
-     * @param mend whether to repair a damaged or outdated copy from the other one
+     * @param repairs whether to repair a damaged or outdated copy from the other one
      */
-    static BlockMap open(NativeFile file, DeltaFormat.Header layout, long sizeBytes, boolean mend) throws IOException {
+    static BlockMap open(NativeFile file, DeltaFormat.Header layout, long sizeBytes, boolean repairs)
+            throws IOException {
         BlockMap map = new BlockMap(file, layout, sizeBytes);
         try (NativeBuffer second = new NativeBuffer(DeltaFormat.PAGE_BYTES)) {
-            boolean mended = false;
+            boolean repaired = false;
             for (int p = 0; p < map.changedPages.size(); p = map.nextUsedPage(p)) {
                 long a = map.read(p, 0, map.page);
                 long b = map.read(p, 1, second);
@@ -70,12 +71,12 @@ final class BlockMap {
                     DeltaFormat.readMapPage(newer.buffer(), p, map.present);
                     map.sequences.put(p, Math.max(a, b));
                 }
-                if (mend && a != b) {
+                if (repairs && a != b) {
                     file.write(layout.mapPosition(p, a >= b ? 1 : 0), newer.address(), DeltaFormat.PAGE_BYTES);
-                    mended = true;
+                    repaired = true;
                 }
             }
-            if (mended) {
+            if (repaired) {
                 file.sync();
             }
             return map;

@@ -53,7 +53,7 @@ final class RepairingLoader implements ChunkCache.Loader {
                 throw new ChunksAwaitedException(
                         extents.offset(i)); // It was evicted, and the next attempt requests it.
             }
-            Optional<RepairNote> note = segments.mended(extents.id(i));
+            Optional<RepairNote> note = segments.repairNote(extents.id(i));
             if (note.isPresent() && note.get().isFound() && isReadAt(note.get(), i, address)) {
                 asked.remove(i);
                 return;

@@ -66,7 +66,7 @@ class SingleChunksTest {
     void aPassCountsDownAndASecondPassDoesNotCountTwice() throws IOException {
         SingleChunks single = SingleChunks.count(store, new Holders(RING, ALL), Set.of("b"));
         for (int pass = 0; pass < 2; pass++) {
-            single.anew();
+            single.beginPass();
             single.given(withB);
             single.given(withC.subList(0, 5));
             assertEquals(withC.size() - 5, single.left());

@@ -221,7 +221,10 @@ class LazyDiskTest {
 
     private ManifestVolume repairedBy(DiskRepairer repairer) throws IOException {
         return ManifestVolume.of(
-                ExtentMap.open(extents), segments, numbers -> {}, numbers -> repairer.mend(imported.root(), numbers));
+                ExtentMap.open(extents),
+                segments,
+                numbers -> {},
+                numbers -> repairer.repairExtents(imported.root(), numbers));
     }
 
     @Test

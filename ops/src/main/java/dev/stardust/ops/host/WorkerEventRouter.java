@@ -54,7 +54,7 @@ public final class WorkerEventRouter implements WorkersListener {
                             arrivals.want(root, extents);
                             firstReads.read(root, extents);
                         },
-                MissedExtents.DAMAGED, (root, extents, body) -> repairer.mend(root, extents),
+                MissedExtents.DAMAGED, (root, extents, body) -> repairer.repairExtents(root, extents),
                 MissedExtents.PREFETCH, (root, extents, body) -> guestChunks.prefetch(root, extents),
                 MissedExtents.MAP, (root, extents, body) -> guestChunks.map(root, extents));
     }

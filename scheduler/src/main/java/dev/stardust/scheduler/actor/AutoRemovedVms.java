@@ -1,7 +1,6 @@
 package dev.stardust.scheduler.actor;
 
 import dev.stardust.vm.host.HostClient;
-import dev.stardust.vm.host.VmState;
 import dev.stardust.vm.state.ClusterState;
 import dev.stardust.vm.state.StateCache;
 import java.util.Map;
@@ -55,7 +54,7 @@ final class AutoRemovedVms {
                         .map(host -> hosts.look(host.getKey())
                                 .thenAccept(views -> views.values().stream()
                                         .filter(view -> host.getValue().contains(view.name()))
-                                        .filter(view -> view.in(VmState.STOPPED, VmState.ENDED, VmState.FAILED))
+                                        .filter(view -> view.rests())
                                         .forEach(view -> ended.add(new Ended(view.name(), view.sinceMs()))))
                                 .exceptionally(failure -> null)
                                 .toCompletableFuture())

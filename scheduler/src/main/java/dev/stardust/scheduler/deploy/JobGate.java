@@ -31,7 +31,7 @@ public final class JobGate {
                     : failed("the job's host has not responded for " + SILENCE_S + " s: see 'stardust node ls'");
         }
         seenMs = nowMs;
-        if (!view.in(VmState.STOPPED, VmState.ENDED, VmState.FAILED) || view.toRun()) {
+        if (!view.rests() || view.toRun()) {
             return Optional.empty();
         }
         return Integer.valueOf(0).equals(view.exitCode())

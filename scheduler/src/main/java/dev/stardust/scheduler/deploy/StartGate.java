@@ -69,7 +69,7 @@ public final class StartGate {
     }
 
     public static boolean isDown(VmView view) {
-        return view.in(VmState.STOPPED, VmState.ENDED, VmState.FAILED);
+        return view.rests();
     }
 
     static boolean hasStarted(VmView view) {

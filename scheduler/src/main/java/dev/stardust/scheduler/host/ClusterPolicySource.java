@@ -66,8 +66,8 @@ public record ClusterPolicySource(
     }
 
     @Override
-    public CompletionStage<?> learn(VmRecord vm, boolean anew) {
-        return anew && entry(vm).isPresent() ? CompletableFuture.completedStage(null) : stateCache.shown();
+    public CompletionStage<?> learn(VmRecord vm, boolean isNew) {
+        return isNew && entry(vm).isPresent() ? CompletableFuture.completedStage(null) : stateCache.shown();
     }
 
     @Override

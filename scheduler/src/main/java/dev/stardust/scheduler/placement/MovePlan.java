@@ -249,7 +249,7 @@ public record MovePlan(
     }
 
     static boolean isStopped(VmView view) {
-        return view != null && view.in(VmState.STOPPED, VmState.ENDED, VmState.FAILED);
+        return view != null && view.rests();
     }
 
     /** Returns the VM, and all VMs that are connected to it through shared volumes. */

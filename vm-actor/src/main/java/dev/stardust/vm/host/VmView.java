@@ -2,6 +2,7 @@ package dev.stardust.vm.host;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
 import java.util.Arrays;
+import java.util.stream.Stream;
 
 /**
  * The status of a VM as its host reports it.
@@ -134,6 +135,11 @@ public record VmView(
     /** Returns whether the VM is in one of these states. */
     public boolean in(VmState... states) {
         return Arrays.stream(states).anyMatch(one -> one.label().equals(state));
+    }
+
+    /** See {@link VmState#rests}. */
+    public boolean rests() {
+        return Stream.of(VmState.values()).filter(VmState::rests).anyMatch(this::in);
     }
 
     /** Returns whether the VM stays paused until a user resumes it. */

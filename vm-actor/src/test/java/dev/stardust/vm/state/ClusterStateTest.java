@@ -57,7 +57,7 @@ class ClusterStateTest {
         assertEquals(Map.of(), clusterState.vms());
         assertEquals(new Compare.AtRevision("placements/b", 2), clusterState.unchanged(Kind.PLACEMENTS, "b"));
 
-        ClusterState mended = clusterState.after(apply(state, place("b", 1)).events());
-        assertEquals(2, mended.placements().size());
+        ClusterState repaired = clusterState.after(apply(state, place("b", 1)).events());
+        assertEquals(2, repaired.placements().size());
     }
 }

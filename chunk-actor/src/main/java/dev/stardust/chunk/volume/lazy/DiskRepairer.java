@@ -57,7 +57,7 @@ public final class DiskRepairer implements AutoCloseable {
     }
 
     /** Repairs the unreadable extents of the disk with manifest {@code root}. Unknown disks and extents are ignored. */
-    public void mend(ChunkId root, int[] extents) {
+    public void repairExtents(ChunkId root, int[] extents) {
         lane.execute(() -> {
             try {
                 // Workers are not trusted: they cannot request chunks of a disk that is not on this host.

@@ -201,7 +201,7 @@ public final class BackupCapture {
         ClusterState now = current();
         VmEntry vm = now.require(Kind.VMS, "VM", name);
         VmView view = settledView(now, name);
-        boolean sharesVolumes = view.in(VmState.STOPPED, VmState.ENDED, VmState.FAILED)
+        boolean sharesVolumes = view.rests()
                 && writableVolumes(vm.spec()).stream()
                         .anyMatch(mount -> now.usersOf(mount.name()).size() > 1);
         ResolvedSpec saved = saveDisks(now, vm.spec(), view, sharesVolumes);

@@ -149,7 +149,7 @@ final class ChunkReplicator implements AutoCloseable {
                         true));
                 return;
             }
-            single.anew();
+            single.beginPass();
             synchronized (removing) {
                 pass.run((done, total) -> report(due.at((int) (99 * done / Math.max(1, total)), "")), single::given);
             }

@@ -197,7 +197,7 @@ public record VmService(
         ResolvedSpec spec = state.vms().get(vm).spec();
         return hostClient.get().find(host, vm).thenCompose(view -> {
             boolean hasGuest = (timeS != null || ShutDownGuest.isSupported(spec))
-                    && view.filter(seen -> seen.in(VmState.STARTING, VmState.STOPPED, VmState.ENDED, VmState.FAILED))
+                    && view.filter(seen -> seen.in(VmState.STARTING) || seen.rests())
                             .isEmpty();
             if (!hasGuest || GracefulStop.gracePeriod(spec, timeS).isZero()) {
                 return act(vm, HostActor.Verb.STOP, null, cause);

@@ -187,9 +187,7 @@ final class GuestRequestHandler {
                 ? ""
                 : "VM " + vm + " is not running: its state is " + view.state()
                         + (view.reason().isEmpty() ? "" : " (" + view.reason() + ")")
-                        + (view.in(VmState.STOPPED, VmState.ENDED, VmState.FAILED)
-                                ? ". Run 'stardust start " + vm + "'"
-                                : ". See 'stardust ps'");
+                        + (view.rests() ? ". Run 'stardust start " + vm + "'" : ". See 'stardust ps'");
     }
 
     private long agentMs(String vm) {

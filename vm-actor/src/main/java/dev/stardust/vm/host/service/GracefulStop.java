@@ -8,6 +8,7 @@ import dev.stardust.vm.host.HostClient;
 import dev.stardust.vm.host.StopCause;
 import dev.stardust.vm.host.VmReply;
 import dev.stardust.vm.host.VmState;
+import dev.stardust.vm.host.VmView;
 import dev.stardust.vm.spec.GuestSetup;
 import dev.stardust.vm.state.ClusterState;
 import dev.stardust.vm.state.HostEntry;
@@ -60,8 +61,7 @@ public record GracefulStop(
         Background.shared().after("graceful-stop", RetryPolicy.STEADY.delayMs(), () -> {
             if (!result.isDone()) {
                 hostClient.look(host, vm).thenAccept(view -> {
-                    boolean down = view.filter(seen -> seen.in(VmState.STOPPED, VmState.ENDED, VmState.FAILED))
-                            .isPresent();
+                    boolean down = view.filter(VmView::rests).isPresent();
                     if (!down || !wasDown) {
                         watch(host, result, down);
                     } else if (view.get().in(VmState.FAILED)) {

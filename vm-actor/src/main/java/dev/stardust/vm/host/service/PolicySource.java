@@ -34,9 +34,9 @@ public interface PolicySource {
     /**
      * Completes when the rules of a VM that is about to start are loaded, or turn out to be unavailable.
      *
-     * @param anew whether the VM was just created
+     * @param isNew whether the VM was just created
      */
-    default CompletionStage<?> learn(VmRecord vm, boolean anew) {
+    default CompletionStage<?> learn(VmRecord vm, boolean isNew) {
         return CompletableFuture.completedStage(null);
     }
 
