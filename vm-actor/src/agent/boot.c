@@ -7,6 +7,7 @@
 #include "deferred.h"
 #include "early.h"
 #include "host.h"
+#include "hotplug/hotplug.h"
 #include "identity.h"
 #include "modules.h"
 #include "mounts.h"
@@ -151,6 +152,7 @@ static bool boot_own(char **arguments, char **variables) {
     cmdline_read(-1);
     int program = open("/proc/self/exe", O_RDONLY | O_CLOEXEC);
     int first_root = open("/", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    memory_set_policy(); /* The host reports a failure when it adds memory. */
     modules_read();
     if (cmdline_word("stardust.wait") != NULL) {
         early_wait();

@@ -11,6 +11,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <linux/pci_regs.h>
 #include <poll.h>
 #include <signal.h>
@@ -25,6 +26,9 @@ enum { BLOCK_DEVICE = 2, SCSI_HOST = 8, PMEM_DEVICE = 27, NAME_BYTES = 64 };
 
 static enum early_state state;
 
+/* The virtio device of the first disk that has no driver yet, or -1. */
+static int first_deferred = -1;
+
 enum early_state early_state(void) {
     return state;
 }
@@ -38,15 +42,37 @@ static bool is_storage(unsigned long type) {
     return type == BLOCK_DEVICE || type == SCSI_HOST || type == PMEM_DEVICE;
 }
 
-static void attach_drivers(bool storage) {
+static void attach(int number) {
     char name[NAME_BYTES];
+    snprintf(name, sizeof name, "virtio%d", number);
+    if (!sysfs_write(name, VIRTIO "/drivers_probe")) {
+        dprintf(2, "stardust-agent: cannot attach the driver of %s: %m\n", name);
+    }
+}
+
+/* Attaches at most that many disks, and defers the others. */
+static void attach_drivers(bool storage, int disks) {
     unsigned long type;
     for (int number = 0; (type = device_type(number)) != 0; number++) {
-        snprintf(name, sizeof name, "virtio%d", number);
-        if (is_storage(type) == storage && !sysfs_write(name, VIRTIO "/drivers_probe")) {
-            dprintf(2, "stardust-agent: cannot attach the driver of %s: %m\n", name);
+        if (is_storage(type) != storage) {
+            continue;
+        }
+        if (type != BLOCK_DEVICE || disks-- > 0) {
+            attach(number);
+        } else if (first_deferred < 0) {
+            first_deferred = number;
         }
     }
+}
+
+void early_attach_volumes(void) {
+    unsigned long type;
+    for (int number = first_deferred; number >= 0 && (type = device_type(number)) != 0; number++) {
+        if (type == BLOCK_DEVICE) {
+            attach(number);
+        }
+    }
+    first_deferred = -1;
 }
 
 /* A driver that is built into the kernel has read its disks already. */
@@ -79,7 +105,7 @@ static void load_drivers(void) {
     }
     modules_await();
     sysfs_write("1", VIRTIO "/drivers_autoprobe");
-    attach_drivers(false);
+    attach_drivers(false, 0);
 }
 
 static void port_changed(void *context, short events) {
@@ -138,7 +164,8 @@ void early_wait(void) {
     load_drivers();
     state = has_attached_storage() ? EARLY_WAITS : EARLY_WAITS_BEFORE_DISKS;
     serve_keeping_window();
-    attach_drivers(true);
+    const char *disks = cmdline_word("stardust.disks");
+    attach_drivers(true, disks == NULL ? INT_MAX : atoi(disks));
 }
 
 void early_continue(const struct frame *frame) {

@@ -12,6 +12,9 @@ enum early_state early_state(void);
 /* Loads the drivers, serves the host until it sends the VM's options, and then attaches the disks. */
 void early_wait(void);
 
+/* Attaches the disks that stardust.disks= has left out. */
+void early_attach_volumes(void);
+
 /* Handles OP_BOOT. */
 void early_continue(const struct frame *frame);
 

@@ -119,6 +119,7 @@ static void step(void) {
     if (connection >= 0) {
         requests_go_on();
     }
+    bool was_draining = workload_is_draining();
     workload_go_on();
     if (connection >= 0) {
         if (broken || requests_are_over() || (connection_has_output() && !connection_write())) {
@@ -130,7 +131,10 @@ static void step(void) {
     if (connection < 0 && listener >= 0) {
         watch(listener, POLLIN, accept_one, NULL);
     }
-    poll_once();
+    /* No event follows the end of the delivery, for which host_step() waits. */
+    if (!was_draining || workload_is_draining()) {
+        poll_once();
+    }
 }
 
 static void stop_waiting(void) {
@@ -143,7 +147,8 @@ void host_step(void) {
     step();
     if (!waited && workload_is_draining()) {
         waited = true;
-        for (timer_set(&delivery, DELIVERY_MS); delivery.set && workload_is_draining(); workload_go_on()) {
+        timer_set(&delivery, DELIVERY_MS);
+        while (delivery.set && workload_is_draining()) {
             step();
         }
         timer_stop(&delivery);

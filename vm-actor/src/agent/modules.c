@@ -148,7 +148,7 @@ static enum drivers kind_of(const struct rule *rule) {
     if (name == NULL || strstr("-virtio_pci.ko -virtio_mmio.ko -virtio_blk.ko", name) != NULL) {
         return DRIVERS_OF_DISKS;
     }
-    return strstr("-virtio_rng.ko -virtio_scsi.ko -sd_mod.ko -sr_mod.ko", name) != NULL ? DRIVERS_ALL : DRIVERS_NEEDED;
+    return strstr("-virtio_rng.ko -virtio_mem.ko -virtio_scsi.ko -sd_mod.ko -sr_mod.ko", name) != NULL ? DRIVERS_ALL : DRIVERS_NEEDED;
 }
 
 /* Calls `action` for each new rule that matches a device on these buses. */

@@ -3,6 +3,7 @@
 
 #include "blocks.h"
 #include "container.h"
+#include "early.h"
 #include "folders.h"
 #include "grow.h"
 #include "hotplug/hotplug.h"
@@ -142,6 +143,7 @@ static const char writable_options[] = "discard,noinit_itable";
 static const char *mount_disk(const char *serial, const char *path, bool read_only) {
     char disk[DEVICE_BYTES];
     struct stat covered;
+    early_attach_volumes();
     if (!await_disk(serial, disk)) {
         errno = ENODEV;
         return "the VM has no such disk";

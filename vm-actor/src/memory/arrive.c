@@ -54,13 +54,34 @@ static bool mergeable;
 
 void arrival_merge(void) { mergeable = true; }
 
+/* The range of arrival_protect(). The lock keeps a new mapping from undoing a change of it. */
+static pthread_mutex_t protection_lock = PTHREAD_MUTEX_INITIALIZER;
+static char *closed;
+static size_t closed_bytes;
+
+int arrival_protect(char *at, size_t bytes, int accessible) {
+  pthread_mutex_lock(&protection_lock);
+  closed = accessible ? NULL : at;
+  closed_bytes = bytes;
+  int result = mprotect(at, bytes, accessible ? PROT_READ | PROT_WRITE : PROT_NONE);
+  pthread_mutex_unlock(&protection_lock);
+  return result;
+}
+
+static bool map_base(struct arrival *a, size_t at, size_t length) {
+  char *begin = a->ram + at;
+  pthread_mutex_lock(&protection_lock);
+  bool mapped = mmap(begin, length, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_FIXED | MAP_NORESERVE, a->base, (off_t)at) != MAP_FAILED
+      && (!closed || begin + length <= closed || mprotect(closed, closed_bytes, PROT_NONE) == 0);
+  pthread_mutex_unlock(&protection_lock);
+  return mapped;
+}
+
 static void map_pieces(struct arrival *a, uint32_t first, uint32_t end) {
   size_t at = (size_t)first << a->shift;
   size_t length = (end == a->pieces ? a->bytes : (size_t)end << a->shift) - at;
   struct uffdio_range range = {.start = (uintptr_t)a->ram + at, .len = length};
-  int flags = MAP_PRIVATE | MAP_FIXED | MAP_NORESERVE;
-  bool mapped = a->window ? window_map(a->window, a->ram, at, at + length)
-                            : mmap(a->ram + at, length, PROT_READ | PROT_WRITE, flags, a->base, (off_t)at) != MAP_FAILED;
+  bool mapped = a->window ? window_map(a->window, a->ram, at, at + length) : map_base(a, at, length);
     if (!mapped || ioctl(a->faults, UFFDIO_WAKE, &range) < 0) {
     perror("cannot map the guest's memory (is vm.max_map_count below 65530?)");
     _exit(1);

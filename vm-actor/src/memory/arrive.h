@@ -17,6 +17,9 @@ struct arrival *arrival_begin_window(char *memory, size_t bytes, const char *lis
 /* Lets KSM merge the RAM that this process loads. Call it before arrival_begin. */
 void arrival_merge(void);
 
+/* Allows or forbids access to the end of the RAM, also for pieces that are mapped later. Returns as mprotect(2). */
+int arrival_protect(char *at, size_t bytes, int accessible);
+
 /* Whether all pieces are mapped and loading has finished. */
 int arrival_is_whole(struct arrival *arrival);
 

@@ -6,6 +6,8 @@
  *   With STARDUST_HERE and STARDUST_WANTED, the base is loaded lazily.
  * - The virtio-mem regions follow the boot RAM in the same file, but QEMU before 8.1 maps files only from their start. The whole file is
  *   mapped once, and the path REGION_PATH followed by an offset opens a window into that mapping.
+ * - A guest can access a virtio-mem region even where nothing is plugged. Opening CLOSE_PATH makes all regions inaccessible, and
+ *   opening OPEN_PATH undoes that (RegionAccess).
  * - The DAX window consists of several files, but a memory backend has only one. WINDOW_PATH opens the files that STARDUST_WINDOW
  *   lists as one. With STARDUST_WINDOW_HERE and STARDUST_WINDOW_WANTED, they are loaded lazily. At the socket
  *   STARDUST_WINDOW_SOCKET, a container's shim can replace them with its own files.
@@ -69,6 +71,8 @@ static size_t ram_bytes, boot_bytes;
 static int is_clone, merges;
 
 static const char REGION_PATH[] = "/proc/self/stardust-ram/";
+static const char CLOSE_PATH[] = "/proc/self/stardust-close-regions";
+static const char OPEN_PATH[] = "/proc/self/stardust-open-regions";
 
 /* Linux reports free pages in blocks of up to MAX_REPORTED_BYTES. */
 enum { MAX_FDS = 4096, HUGE_PAGE_BYTES = 2 << 20, MAX_REPORTED_BYTES = 4 << 20 };
@@ -108,11 +112,17 @@ static int open_region(size_t offset) {
   return fd;
 }
 
+/* Returns an empty file for QEMU to read. */
+static int protect_regions(bool accessible) {
+  return arrival_protect(ram + boot_bytes, ram_bytes - boot_bytes, accessible) < 0 ? -1 : memfd_create("stardust-empty", MFD_CLOEXEC);
+}
+
 /* See Preload.KEEP_REGIONS. */
 static int keeps_regions(void) { return access("keep-regions", F_OK) == 0; }
 
 static int open_by(const char *name, const char *path, int flags, mode_t mode) {
   if (strncmp(path, REGION_PATH, strlen(REGION_PATH)) == 0) return open_region(strtoull(path + strlen(REGION_PATH), NULL, 10));
+  if (strcmp(path, CLOSE_PATH) == 0 || strcmp(path, OPEN_PATH) == 0) return protect_regions(strcmp(path, OPEN_PATH) == 0);
   if (window && strcmp(path, WINDOW_PATH) == 0) return open_window();
     const char *base = getenv("STARDUST_BASE");
   opener *real = (opener *)dlsym(RTLD_NEXT, name);

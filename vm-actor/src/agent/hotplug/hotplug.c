@@ -76,8 +76,8 @@ const char *hotplug_load(const char *driver) {
 static void load_driver(const struct frame *frame) {
     const char *driver = job_text(frame, T_NAME);
     bool memory = strcmp(driver, "virtio_mem") == 0;
-    if (memory) {
-        memory_set_policy();
+    if (memory && !memory_set_policy()) {
+        job_exit(errno, "the guest's kernel cannot add memory: %m. Use a kernel with CONFIG_MEMORY_HOTPLUG and CONFIG_VIRTIO_MEM");
     }
     const char *problem = hotplug_load(driver);
     if (problem != NULL) {

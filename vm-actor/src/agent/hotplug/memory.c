@@ -20,12 +20,10 @@ enum { LINE_BYTES = 256 };
  * Only movable memory can be removed reliably, but its page descriptors take 1/64 of its size from the kernel's memory.
  * Beyond 20 times the kernel's memory, the kernel therefore gets some of the new blocks. Linux before 5.15 has no such limit.
  */
-void memory_set_policy(void) {
+bool memory_set_policy(void) {
     bool limited = sysfs_write("2000", PARAMETERS "auto_movable_ratio") && sysfs_write("auto-movable", PARAMETERS "online_policy");
     sysfs_write("0", PARAMETERS "auto_movable_numa_aware"); /* Only node 0 has boot RAM. */
-    if (!sysfs_write(limited ? "online" : "online_movable", BLOCKS "auto_online_blocks")) {
-        job_exit(errno, "the guest's kernel cannot add memory: %m. Use a kernel with CONFIG_MEMORY_HOTPLUG and CONFIG_VIRTIO_MEM");
-    }
+    return sysfs_write(limited ? "online" : "online_movable", BLOCKS "auto_online_blocks");
 }
 
 static bool bring_online(uint64_t block) {

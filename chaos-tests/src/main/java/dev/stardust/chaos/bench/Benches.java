@@ -1,5 +1,6 @@
 package dev.stardust.chaos.bench;
 
+import dev.stardust.chaos.bench.cli.CliCommand;
 import dev.stardust.chaos.bench.dashboard.DashboardCommand;
 import dev.stardust.chaos.bench.density.DensityCommand;
 import dev.stardust.chaos.bench.disks.DisksCommand;

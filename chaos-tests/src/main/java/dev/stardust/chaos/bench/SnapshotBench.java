@@ -26,7 +26,7 @@ import java.util.function.Consumer;
  * Measures snapshot and restore of a busy guest with Stardust, QEMU ({@code savevm} and migration to a file) and
  * libvirt. Only one guest runs at a time.
  */
-final class SnapshotBench {
+public final class SnapshotBench {
     static final String SAVE = "save";
     static final String PAUSE = "pause";
     static final String BACK = "back";
@@ -123,7 +123,7 @@ final class SnapshotBench {
         return job(cluster, path, body);
     }
 
-    static JsonNode job(LocalCluster cluster, String path, Map<String, Object> body) {
+    public static JsonNode job(LocalCluster cluster, String path, Map<String, Object> body) {
         ApiClient api = cluster.client(cluster.members().get(0));
         return Jobs.await(api, api.post(path, body), path, state -> {});
     }

@@ -29,21 +29,21 @@ public final class Timings {
         tookMs.computeIfAbsent(what, none -> new ArrayList<>()).add(ms);
     }
 
-    Set<String> names() {
+    public Set<String> names() {
         return tookMs.keySet();
     }
 
-    double medianMs(String what) {
+    public double medianMs(String what) {
         return Summary.of(tookMs.get(what).stream().skip(1).toList()).median();
     }
 
     /** The median as a table cell, or empty if nothing was measured. */
-    String cell(String what) {
+    public String cell(String what) {
         return tookMs.containsKey(what) ? Long.toString(Math.round(medianMs(what))) : "";
     }
 
     /** The smallest and the largest value, as a table cell. */
-    String spread(String what) {
+    public String spread(String what) {
         var all = tookMs.get(what).stream()
                 .skip(1)
                 .mapToDouble(Double::doubleValue)

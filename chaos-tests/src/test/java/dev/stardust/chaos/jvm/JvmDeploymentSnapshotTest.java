@@ -485,4 +485,24 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
         user.out("deployment restore shop " + saved.strip() + " --forget");
         assertEquals("first\n", shell("db", "cat /data/row"));
     }
+
+    @Test
+    void aRestoreAfterAMigrationSavesOnlyTheChangedMemory() throws Exception {
+        user.out("run --name db --host node-2 -m 32MiB --args fill_mib=16");
+        eventually(() -> assertTrue(user.out("logs db").contains("ready")));
+        user.out("snapshot create db --name early");
+        user.out("migrate db --to node-3");
+
+        user.out("snapshot restore db early");
+
+        long all = user.get("/snapshots/early").path("copiedBytes").asLong();
+        long changed = user.get("/snapshots/db-1").path("copiedBytes").asLong();
+        assertTrue(changed < all / 4, changed + " of " + all + " bytes were copied");
+        user.out("run --name replaced --from db-1");
+        user.out("clone db --name copy");
+        for (String vm : List.of("replaced", "copy")) {
+            eventually(
+                    () -> assertTrue(user.out("logs " + vm).contains(" errors=0 "), "the guest verifies its memory"));
+        }
+    }
 }

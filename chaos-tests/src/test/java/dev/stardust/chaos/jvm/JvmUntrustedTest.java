@@ -136,10 +136,10 @@ class JvmUntrustedTest {
 
         assertFalse(resumes("booted", "open", plain.toString()));
         assertTrue(resumes("confined", "safe", plain.toString()));
-        byte[] damaged = Files.readAllBytes(plain);
-        damaged[200] ^= 1; // In the first chunk, which the cluster now has.
-        user.type("run -d --name forged " + Files.write(files.resolve("forged.smolmachine"), damaged))
-                .refused(6, "is damaged");
+        byte[] foreign = ForgedBundle.withoutLastChunk(Files.readAllBytes(plain));
+        user.type("run -d --name forged " + Files.write(files.resolve("forged.smolmachine"), foreign))
+                .refused(6, "chunk ", "is damaged");
+        assertRefusedOnceDamaged(plain);
         user.type("migrate confined --to open").refused(6, REASON, "--confine off");
         assertEquals("cached\n", user.shell("confined", "cat /cached"));
         user.out("snapshot create confined --name derived");
@@ -153,5 +153,17 @@ class JvmUntrustedTest {
 
         user.out("pack imported -o " + signed + sign);
         assertTrue(resumes("vouched", "open", signed.toString()));
+        assertRefusedOnceDamaged(signed);
+    }
+
+    /** The cluster has all chunks of the bundle, which has just run. */
+    private void assertRefusedOnceDamaged(Path bundle) throws Exception {
+        byte[] good = Files.readAllBytes(bundle);
+        byte[] damaged = good.clone();
+        damaged[200] ^= 1; // In the first chunk.
+        for (Path file : List.of(files.resolve("copy.smolmachine"), bundle)) {
+            user.type("run -d --name damaged " + Files.write(file, damaged)).refused(6, "is damaged");
+        }
+        Files.write(bundle, good);
     }
 }

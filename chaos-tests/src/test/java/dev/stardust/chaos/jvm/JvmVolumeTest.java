@@ -1,13 +1,16 @@
 package dev.stardust.chaos.jvm;
 
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
+import dev.stardust.chunk.store.NativeFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
 /** Checks through the CLI which volumes the VMs of deployments get, and how they take turns on them. */
@@ -155,5 +158,40 @@ class JvmVolumeTest extends OnThreeHosts {
         user.out("deployment rm --force shop-test");
         compose("shop-test", "data", 1);
         assertEquals("xyy", append("shop-test-db", "y"));
+    }
+
+    @Test
+    void deduplicatedWritesMigrateAsBlocksOnlyIfThePageCacheMayHoldThem() throws Exception {
+        user.out("cluster set dedup-after 1");
+        user.out("cluster set dedup-rate 512");
+        try {
+            assertTrue(migratedBlocks("cached", 128, "node-2") >= 40 << 8, "the blocks can refer to pages");
+            assertTrue(migratedBlocks("large", 32, "node-3") < 4 << 8, "chunks are cheaper than blocks without pages");
+        } finally {
+            user.out("cluster set dedup-after 60");
+            user.out("cluster set dedup-rate 8");
+        }
+    }
+
+    /** Deduplicates 40 MiB of a new VM's volume, migrates the VM, and returns the number of blocks that were sent. */
+    private long migratedBlocks(String vm, int memoryMib, String target) throws Exception {
+        user.out("volume create " + vm + " --size 64MiB --host node-1");
+        user.out("run -d --net none -m " + memoryMib + "MiB --name " + vm + " -v " + vm + ":/data:dedup "
+                + JvmCluster.LINUX + " sleep 100000");
+        shell(vm, "echo " + vm + " >/data/note; dd if=/dev/urandom of=/data/big bs=1M count=40; sync");
+        Path delta = cluster.member("node-1").data().resolve("volumes/" + vm + "/delta");
+        eventually("the writes are deduplicated", () -> {
+            try (NativeFile file = NativeFile.openRead(delta)) {
+                return file.dataBytes() < 2 << 20;
+            }
+        });
+        String output = user.out("migrate " + vm + " -o json --to " + target);
+        assertEquals(vm + "\n", shell(vm, "cat /data/note"));
+        return Pattern.compile("\"diskBlocks\" *: *(\\d+)")
+                .matcher(output)
+                .results()
+                .mapToLong(round -> Long.parseLong(round.group(1)))
+                .max()
+                .orElseThrow();
     }
 }

@@ -11,6 +11,8 @@ import dev.stardust.chaos.HostDevices;
 import dev.stardust.chaos.soak.DensityWalk;
 import dev.stardust.ops.cli.demo.GuestLog;
 import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.vm.platform.DataLayout;
+import dev.stardust.vm.worker.client.LiveWorker;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -155,7 +157,23 @@ class LazyStartTest {
                     there("exec", vm, "sh", "-c", "md5sum </run/goods").ok().out(),
                     vm);
         }
+        assertOnlyATrustedVmStartsBeforeTheDamageIsFound(bundle, heldAt);
         HostDevices.assumeUserfaultfd(); // Without it, only the fallback was tested.
+    }
+
+    /** The cluster has all chunks of the bundle, so nothing but the check keeps its VM from running. */
+    private void assertOnlyATrustedVmStartsBeforeTheDamageIsFound(byte[] bundle, int damagedAt) throws Exception {
+        byte[] damaged = bundle.clone();
+        damaged[damagedAt] ^= 1;
+        try (ThrottlingServer server = new ThrottlingServer(damaged, damagedAt)) {
+            server.letGo();
+            there("run", "--name", "trusted", server.address()).refused(6, "is damaged", "was removed");
+            Files.delete(node.data().resolve("trusted-signers"));
+            Cli.Answer untrusted = there("run", "--name", "untrusted", server.address());
+            untrusted.refused(6, "is damaged");
+            assertFalse(untrusted.err().contains("was removed"), untrusted::toString);
+        }
+        assertFalse(there("ps", "-aq").ok().out().contains("trusted"));
     }
 
     @Test
@@ -232,8 +250,7 @@ class LazyStartTest {
             server.letGo();
             run.get().refused(6, "damaged", "was removed");
             assertEquals("", there("ps", "-q").ok().out());
-            eventually("the VM's worker has exited", () -> LocalCluster.workerProcesses(node)
-                    .isEmpty());
+            eventually(() -> assertEquals(List.of(), LiveWorker.in(DataLayout.workers(node.data()))));
             assertEquals(
                     List.of(), List.of(node.data().resolve("bases").toFile().list()));
         }

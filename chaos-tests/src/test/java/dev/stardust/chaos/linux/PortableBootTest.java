@@ -2,6 +2,7 @@ package dev.stardust.chaos.linux;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.HashSet;
 import java.util.List;
@@ -46,6 +47,10 @@ class PortableBootTest {
         for (int line = 1; line < a.size(); line++) {
             assertNotEquals(a.get(line), b.get(line));
         }
+        String rootOrVolume = "dmesg | grep -m 1 -E 'EXT4-fs .vda|vdb'";
+        String first = pair.shell("boot-a", rootOrVolume);
+        assertTrue(first.contains("EXT4-fs (vda"), "the shared boot must not have read a volume: " + first);
+        assertEquals(first, pair.shell("boot-b", rootOrVolume), "the root was mounted once for both");
         assertEquals("196608\n", pair.shell("boot-b", "cat /sys/block/vdb/size"));
         assertEquals(
                 "65536\n",

@@ -71,6 +71,8 @@ class PortableHotplugTest {
     @Test
     void aGuestKeepsItsDataThroughRandomChanges() throws Exception {
         start("");
+        eventually("the guest is ready for its first growth", () -> shell("ls /sys/bus/virtio/drivers/virtio_mem")
+                .contains("virtio"));
         HotplugWalk walk = new HotplugWalk(this::out, 1);
         walk.take(HotplugWalk.Step.GROW, HotplugWalk.Step.DISK, HotplugWalk.Step.NETWORK);
         walk.round();

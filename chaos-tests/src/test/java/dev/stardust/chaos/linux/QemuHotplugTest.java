@@ -15,6 +15,7 @@ import dev.stardust.chaos.linux.HotplugMachine.GrowingDisk;
 import dev.stardust.hypervisor.machine.MachineException;
 import dev.stardust.hypervisor.machine.MachineLayout;
 import dev.stardust.hypervisor.machine.MachineSpec;
+import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.GuestMemory;
 import dev.stardust.hypervisor.memory.TouchedPages;
@@ -96,6 +97,30 @@ class QemuHotplugTest {
         resize(0, 0);
         assertTrue(residentMib() < before - 100);
         vm = vm.restored(config, !clone);
+        assertEquals(sum, vm.shell("md5sum /tmp/data"));
+    }
+
+    @Test
+    void aRegionOfTheBootIsClosedUntilTheFirstGrowth() throws Exception {
+        var unused = config.slot(MachineLayout.memoryDevice(0));
+        MachineLayout ungrown = config.layout;
+        HotplugMachine.Saved saved = HotplugMachine.boot(work, config).save();
+        String write = "rmmod virtio_mem; devmem " + ungrown.regionAddress(HotplugMachine.BOOT_MIB, 0) + " 32 1";
+        vm = saved.restore(work, config, true);
+        assertThrows(AssertionError.class, () -> vm.shell(write));
+        assertEquals(Phase.FAILED, vm.machine.statusNow().phase());
+        vm.close();
+
+        vm = saved.restore(work, config, true);
+        vm.machine.startDirtyLog();
+        resize(0, 256);
+        dirtyAddedMib();
+        String sum = vm.shell(FILL);
+        assertTrue(dirtyAddedMib() >= 30);
+
+        // A state that is saved during a shrink has memory that is no longer requested.
+        config.layout = ungrown;
+        vm = vm.restored(config, true).restored(config, false);
         assertEquals(sum, vm.shell("md5sum /tmp/data"));
     }
 

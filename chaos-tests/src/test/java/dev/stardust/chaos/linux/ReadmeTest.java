@@ -68,6 +68,8 @@ class ReadmeTest {
                             .filter("web-1"::equals)
                             .toList());
 
+            // The first VM has waited for the boot that 'up' started, and has resumed from it.
+            type(shell, "grep 'VM busybox-.* resumes from a cached boot of its image' $STARDUST_DATA/node.log");
             checkRepeatedUpAndDoctor(shell);
 
             if (withCluster) {
@@ -89,7 +91,9 @@ class ReadmeTest {
         assertEquals(4, runningOn(ps, "\\S+").size(), ps);
         assertEquals(2, runningOn(ps, "node-2").size(), ps);
         assertTrue(runningOn(ps, "node-2").contains("app-1"), ps);
-        type(shell, "! grep -qs 'Node[M]ain' /proc/[0-9]*/cmdline");
+        type(shell, "./stardust up --name single --data /var/lib/stardust-3 | grep warm-up");
+        type(shell, "./stardust down --data /var/lib/stardust-3");
+        type(shell, "! grep -qs 'Node[M]ain\\|warm[-]up' /proc/[0-9]*/cmdline");
     }
 
     private static boolean isRoot() {
@@ -98,7 +102,7 @@ class ReadmeTest {
 
     private void checkRepeatedUpAndDoctor(ManualShell shell) throws IOException, InterruptedException {
         type(shell, "./stardust up");
-        assertFalse(outputOf("./stardust up").matches("(?s).*(Starting|Creating|Building).*"), shell::shown);
+        assertFalse(outputOf("./stardust up").matches("(?s).*(Starting|Creating|Building|warm-up).*"), shell::shown);
         type(shell, "./stardust doctor --boot-timeout 3m");
         assertTrue(outputOf("./stardust doctor").matches("(?s).*ok +boot-qemu.*"), shell::shown);
         type(shell, "! ./stardust ps -a | grep doctor-");

@@ -23,6 +23,7 @@ final class ChunkPipeline implements AutoCloseable {
     private static final int MAX_PIECES = 4096;
 
     private final ChunkSink sink;
+    private final Manifest parent;
     private final int maxBatches;
     private final ArrayBlockingQueue<Batch> free;
     private final Pool pool;
@@ -36,7 +37,13 @@ final class ChunkPipeline implements AutoCloseable {
     private IOException failure;
 
     ChunkPipeline(ChunkSink sink, int threadCount) {
+        this(sink, null, threadCount);
+    }
+
+    /** @param parent an image whose chunks are durable and need not be stored again at the same offset; may be null */
+    ChunkPipeline(ChunkSink sink, Manifest parent, int threadCount) {
         this.sink = sink;
+        this.parent = parent;
         Batch first = new Batch(); // If this fails, nobody would close the pool.
         pool = Pool.of(threadCount, "chunk-put");
         maxBatches = 2 * pool.size() + 1;
@@ -82,13 +89,17 @@ final class ChunkPipeline implements AutoCloseable {
             return pieces.size() >= MAX_PIECES;
         }
 
-        private void store(ChunkSink sink) throws IOException {
+        private void store(ChunkSink sink, Manifest parent) throws IOException {
             for (Piece piece : pieces) {
                 if (piece instanceof Bytes p) {
                     ChunkId id = Blake3.hash(memory.address() + p.at, p.length);
-                    int stored = sink.put(id, memory.buffer().slice(p.at, p.length));
-                    newChunks += stored > 0 ? 1 : 0;
-                    storedBytes += stored;
+                    if (parent != null && id.equals(parent.idAt(p.offset))) {
+                        sink.skip(p.length);
+                    } else {
+                        int stored = sink.put(id, memory.buffer().slice(p.at, p.length));
+                        newChunks += stored > 0 ? 1 : 0;
+                        storedBytes += stored;
+                    }
                     ids.add(id);
                 }
             }
@@ -135,7 +146,7 @@ final class ChunkPipeline implements AutoCloseable {
     private void run(Batch batch) {
         IOException failed = null;
         try {
-            batch.store(sink);
+            batch.store(sink, parent);
         } catch (IOException e) {
             failed = e;
         } catch (RuntimeException | Error e) {

@@ -135,6 +135,12 @@ public final class Manifest {
         return in.leaf.id(i - in.first);
     }
 
+    /** Returns the chunk that starts at this offset, or null. */
+    ChunkId idAt(long offset) {
+        int extent = firstEndingAfter(offset);
+        return extent < count() && offset(extent) == offset ? id(extent) : null;
+    }
+
     /** The first extent that ends after {@code offset}; {@link #count()} when there is none. */
     public int firstEndingAfter(long offset) {
         if (offset >= sizeBytes()) {

@@ -53,21 +53,23 @@ public final class PageRuns {
             }
             return page;
         };
-        return storeSparse(address, length, next, sink, threads);
+        return storeSparse(address, length, next, null, sink, threads);
     }
 
     /**
      * Stores memory in a time that does not depend on the size of its holes.
      *
      * @param nextPage returns the first page at or after its argument that may hold data, or -1
+     * @param parent an earlier memory whose chunks are durable, so that unchanged runs are only hashed; may be null
      */
     public static Manifest storeSparse(
-            long address, long length, LongUnaryOperator nextPage, ChunkSink sink, int threads) throws IOException {
+            long address, long length, LongUnaryOperator nextPage, Manifest parent, ChunkSink sink, int threads)
+            throws IOException {
         if (length <= 0 || length % PAGE_BYTES != 0 || address % PAGE_BYTES != 0) {
             throw new IllegalArgumentException(
                     "the memory's address and length must be multiples of the page size, 4096 bytes");
         }
-        try (ChunkPipeline pipeline = new ChunkPipeline(sink, threads)) {
+        try (ChunkPipeline pipeline = new ChunkPipeline(sink, parent, threads)) {
             ChunkPipeline.Batch batch = pipeline.take();
             int filled = 0;
             for (long at = 0; at >= 0 && at < length; ) {

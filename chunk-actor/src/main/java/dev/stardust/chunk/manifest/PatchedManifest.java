@@ -158,18 +158,12 @@ public record PatchedManifest(Manifest extents, Manifest patches) {
     public long bytesOtherThan(PatchedManifest other) {
         long bytes = extents.bytesOtherThan(other.extents);
         for (int extent = 0; extent < extents.count(); extent++) {
-            if (extents.id(extent).equals(idAt(other.extents, extents.offset(extent)))) {
+            if (extents.id(extent).equals(other.extents.idAt(extents.offset(extent)))) {
                 for (long at = extents.offset(extent); at < extents.end(extent); at += PageRuns.PAGE_BYTES) {
-                    bytes += Objects.equals(idAt(patches, at), idAt(other.patches, at)) ? 0 : PageRuns.PAGE_BYTES;
+                    bytes += Objects.equals(patches.idAt(at), other.patches.idAt(at)) ? 0 : PageRuns.PAGE_BYTES;
                 }
             }
         }
         return bytes;
-    }
-
-    /** Returns the chunk that starts at this offset, or null. */
-    private static ChunkId idAt(Manifest manifest, long offset) {
-        int extent = manifest.firstEndingAfter(offset);
-        return extent < manifest.count() && manifest.offset(extent) == offset ? manifest.id(extent) : null;
     }
 }

@@ -93,11 +93,11 @@ final class RingSink implements ChunkSink {
         return replicate(stored(id, raw), hosts);
     }
 
-    /** Verifies a chunk in its stored form, and queues it for replication. */
-    void put(StoredChunk chunk) throws IOException {
+    @Override
+    public void putVerified(StoredChunk chunk) throws IOException {
         List<String> hosts = hostsFor(chunk.id());
         if (hosts.equals(List.of(node.host()))) {
-            node.store().put(chunk);
+            node.store().putVerified(chunk);
         } else {
             ChunkCodec.verify(chunk);
             replicate(heapCopy(chunk), hosts);

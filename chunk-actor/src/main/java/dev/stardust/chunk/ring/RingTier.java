@@ -106,9 +106,9 @@ public final class RingTier implements ChunkTier {
         return sink.put(id, raw);
     }
 
-    /** Verifies a chunk in its stored form, and writes it. */
-    public void put(StoredChunk chunk) throws IOException {
-        sink.put(chunk);
+    @Override
+    public void putVerified(StoredChunk chunk) throws IOException {
+        sink.putVerified(chunk);
     }
 
     @Override

@@ -140,12 +140,12 @@ final class BucketDownload {
         for (ChunkId id : batch) {
             Optional<StoredChunk> local = node.readLocal(id);
             if (local.isPresent()) {
-                ring.put(local.get());
+                ring.putVerified(local.get());
             } else {
                 absent.add(id);
             }
         }
-        PackReader reader = new PackReader(repository, ring::put);
+        PackReader reader = new PackReader(repository, ring::putVerified);
         if (!reader.read(absent).isEmpty()) {
             repository.refresh();
             unreadable.addAndGet(reader.read(absent).size());

@@ -1,6 +1,9 @@
 package dev.stardust.chunk.store;
 
+import dev.stardust.chunk.chunk.ChunkCodec;
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.chunk.CorruptChunkException;
+import dev.stardust.chunk.chunk.StoredChunk;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 
@@ -15,6 +18,18 @@ public interface ChunkSink {
      * @return the bytes that the store grew by, or 0 if the chunk was already stored
      */
     int put(ChunkId id, ByteBuffer raw) throws IOException;
+
+    /** Notes that the caller needs no {@link #put} for a chunk of this length, because it is stored already. */
+    default void skip(int bytes) throws IOException {}
+
+    /**
+     * Like {@link #put}, for an untrusted chunk in its stored form, which a store need not compress again.
+     *
+     * @throws CorruptChunkException if its bytes do not hash to its id, also if that id is already stored
+     */
+    default void putVerified(StoredChunk chunk) throws IOException {
+        put(chunk.id(), ByteBuffer.wrap(ChunkCodec.decode(chunk)));
+    }
 
     /** Returns once every chunk put before, by whatever thread, is on stable storage. */
     void sync() throws IOException;

@@ -205,6 +205,13 @@ public final class ChunkStore implements ChunkTier, AutoCloseable {
         }
     }
 
+    @Override
+    public void putVerified(StoredChunk chunk) throws IOException {
+        if (put(chunk) == 0) {
+            ChunkCodec.verify(chunk);
+        }
+    }
+
     /** {@inheritDoc} Checks the record's header, but not its content. */
     @Override
     public boolean has(ChunkId id) throws IOException {

@@ -6,4 +6,8 @@ package dev.stardust.chunk.volume;
  * @param ground the disk's original manifest, or that of its latest snapshot
  * @param overlay the manifest of its deduplicated writes; null if there are none
  */
-public record DiskChunks(String ground, String overlay) {}
+public record DiskChunks(String ground, String overlay) {
+    public DiskChunks withoutOverlay() {
+        return new DiskChunks(ground, null);
+    }
+}

@@ -31,12 +31,16 @@ public final class DiskTransfer {
     /**
      * Returns the blocks in which this disk may differ from a copy without deltas.
      *
-     * @param copy what {@link #chunks} has returned for this disk; null if the copy has only the original manifest
+     * @param copy what {@link #chunks} has returned for this disk, with or without the overlay; null if the copy has
+     *     only the original manifest
      */
     public DirtyBlocks blocksBeyond(DiskChunks copy) {
         synchronized (maintenanceLock) {
             if (chunks().equals(copy)) {
                 return deltaBlocks();
+            }
+            if (chunks().withoutOverlay().equals(copy)) {
+                return disk.unsealedBlocks();
             }
             return disk.writtenBlocks();
         }

@@ -106,6 +106,13 @@ final class ExtentFile implements Extents {
         });
     }
 
+    static void writeScratch(Path file, long sizeBytes) throws IOException {
+        ByteBuffer b = header(ChunkId.ZERO, 0, sizeBytes, new UUID(0, 0), 0);
+        b.putInt(8, WHOLE);
+        b.putInt(CRC_AT, crc(b));
+        AtomicFile.write(file, b);
+    }
+
     /** Returns the buffer for a file, without its version and checksum. */
     static ByteBuffer header(ChunkId root, int count, long sizeBytes, UUID store, long entriesBytes)
             throws IOException {

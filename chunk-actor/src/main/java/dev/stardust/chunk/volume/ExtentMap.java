@@ -82,6 +82,11 @@ public final class ExtentMap implements Extents {
         write(file, manifest, root, store, ExtentFile.Kind.PRIVATE);
     }
 
+    /** Writes the map of a disk of zeros that belongs to no store. */
+    public static void writeScratch(Path file, long sizeBytes) throws IOException {
+        ExtentFile.writeScratch(file, sizeBytes);
+    }
+
     static void write(Path file, Manifest manifest, ChunkId root, ChunkStore store, ExtentFile.Kind kind)
             throws IOException {
         ExtentFile.write(

@@ -98,6 +98,11 @@ class ChunkStoreTest {
             StoredChunk lie = new StoredChunk(other, stored.rawLength(), stored.compressed(), stored.bytes());
             assertThrows(CorruptChunkException.class, () -> b.put(lie));
             assertFalse(b.has(other));
+
+            // Naming a chunk that the store has must not pass for having its content.
+            b.put(ByteBuffer.wrap(data(3)));
+            assertThrows(CorruptChunkException.class, () -> b.putVerified(lie));
+            assertArrayEquals(data(3), b.fetch(other));
         }
     }
 

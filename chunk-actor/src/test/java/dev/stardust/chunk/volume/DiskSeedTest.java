@@ -91,7 +91,8 @@ class DiskSeedTest {
         Path earlier = null;
         for (int move = 0; move < 20; move++) {
             change();
-            DiskChunks chunks = source.disk.transfer().chunks();
+            DiskChunks offered = source.disk.transfer().chunks();
+            DiskChunks chunks = move % 3 == 2 ? offered.withoutOverlay() : offered;
             DiskLayers files = newCopy("copy-" + move, chunks);
             if (earlier != null) {
                 seed.adopt(files, earlier);
@@ -109,6 +110,19 @@ class DiskSeedTest {
                 assertArrayEquals(content, onward, "the copy knows its written blocks after move " + move);
             }
             earlier = files.delta(files.top());
+        }
+    }
+
+    @Test
+    void aCopyWithoutTheOverlayGetsItsBlocksButNotThoseOfASnapshot() throws IOException {
+        Disks.write(source.disk, 3 * DedupDisk.MIB, Disks.random(1, 10 * BLOCK));
+        source.disk.rebase(source.snapshot());
+        Disks.write(source.disk, 0, Disks.random(2, 2 * DedupDisk.MIB));
+        assertTrue(source.deduplicate());
+        DiskChunks chunks = source.disk.transfer().chunks().withoutOverlay();
+        try (MachineDisk copy = source.open(newCopy("copy", chunks), MachineDisk.Use.WRITE)) {
+            assertEquals(2 * DedupDisk.MIB / BLOCK, complete(copy, chunks));
+            assertArrayEquals(Disks.readAll(source.disk), Disks.readAll(copy));
         }
     }
 

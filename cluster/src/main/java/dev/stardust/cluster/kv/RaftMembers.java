@@ -134,6 +134,13 @@ final class RaftMembers {
                 if (next.equals(now) && conf.getPreviousPeers().isEmpty()) {
                     return now;
                 }
+                if (!next.has(host.selfId().toString())) {
+                    // In Ratis 3.3, a leader that removes itself deadlocks with a write that arrives meanwhile.
+                    next.voters().stream()
+                            .filter(now.voters()::contains)
+                            .findFirst()
+                            .ifPresent(host::transferLeadership);
+                }
                 RaftClientReply reply = caller.setConfiguration(SetConfigurationRequest.Arguments.newBuilder()
                         .setMode(SetConfigurationRequest.Mode.COMPARE_AND_SET)
                         .setServersInCurrentConf(now.voters())

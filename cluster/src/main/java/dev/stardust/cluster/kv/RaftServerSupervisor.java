@@ -19,6 +19,7 @@ import org.apache.ratis.protocol.RaftGroup;
 import org.apache.ratis.protocol.RaftGroupId;
 import org.apache.ratis.protocol.RaftPeer;
 import org.apache.ratis.protocol.RaftPeerId;
+import org.apache.ratis.protocol.TransferLeadershipRequest;
 import org.apache.ratis.server.RaftConfiguration;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.RaftServerRpcWithProxy;
@@ -240,6 +241,19 @@ final class RaftServerSupervisor {
             }
         } catch (IOException | RuntimeException e) {
             LOG.debug("cannot pause or resume elections on {}, will retry", settings.peerId(), e);
+        }
+    }
+
+    /** Makes another voter the leader, if this peer leads and that voter responds. Blocks. */
+    void transferLeadership(RaftPeer heir) {
+        if (leaderTerm().isEmpty()) {
+            return;
+        }
+        try {
+            server.transferLeadership(new TransferLeadershipRequest(
+                    ClientId.randomId(), selfId(), groupId, 0, heir.getId(), 2 * settings.electionTimeoutMs()));
+        } catch (IOException e) {
+            LOG.info("cannot transfer the leadership to {}: {}", heir.getId(), e.getMessage());
         }
     }
 

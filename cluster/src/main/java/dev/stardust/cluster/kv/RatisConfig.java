@@ -1,6 +1,8 @@
 package dev.stardust.cluster.kv;
 
+import java.io.IOException;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.apache.ratis.RaftConfigKeys;
 import org.apache.ratis.client.RaftClientConfigKeys;
@@ -20,6 +22,9 @@ final class RatisConfig {
 
     private static final long SNAPSHOT_CHUNK_MS = 15_000;
 
+    /** A peer that is alone has no leader to wait for. */
+    private static final long ALONE_ELECTION_MS = 20;
+
     private RatisConfig() {}
 
     static RaftProperties of(RaftSettings settings) {
@@ -28,11 +33,21 @@ final class RatisConfig {
         GrpcConfigKeys.Server.setPort(p, settings.port());
         RaftServerConfigKeys.setStorageDir(p, List.of(settings.storageDir().toFile()));
         reads(p);
-        elections(p, settings.electionTimeoutMs());
+        elections(p, settings.electionTimeoutMs(), isAlone(settings));
         log(p, settings.snapshotThreshold());
         snapshots(p, settings.snapshotThreshold());
         RaftClientConfigKeys.Rpc.setRequestTimeout(p, ms(ATTEMPT_MS));
         return p;
+    }
+
+    private static boolean isAlone(RaftSettings settings) {
+        try {
+            return StoredPeers.read(settings.storageDir(), settings.groupId())
+                    .keySet()
+                    .equals(Set.of(settings.peerId()));
+        } catch (IOException noConfiguration) {
+            return settings.initialPeers().size() == 1;
+        }
     }
 
     private static void reads(RaftProperties p) {
@@ -43,12 +58,17 @@ final class RatisConfig {
         RaftServerConfigKeys.Read.setTimeout(p, ms(ATTEMPT_MS));
     }
 
-    private static void elections(RaftProperties p, long timeoutMs) {
+    private static void elections(RaftProperties p, long timeoutMs, boolean alone) {
         RaftServerConfigKeys.Rpc.setTimeoutMin(p, ms(timeoutMs));
         RaftServerConfigKeys.Rpc.setTimeoutMax(p, ms(2 * timeoutMs));
-        RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(p, ms(timeoutMs));
-        RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(p, ms(2 * timeoutMs));
+        long firstMs = alone ? ALONE_ELECTION_MS : timeoutMs;
+        RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(p, ms(firstMs));
+        RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(p, ms(2 * firstMs));
         RaftServerConfigKeys.LeaderElection.setPreVote(p, true);
+        // By default, a leader that has lost its majority does not stand again for 10 s, although it may be the only
+        // voter
+        // with the whole log. A leader also steps down after a pause of this length, so it must not be too short.
+        RaftServerConfigKeys.LeaderElection.setLeaderStepDownWaitTime(p, ms(4 * timeoutMs));
         // By default the leader soon retries a dead peer only every 5 s. A returning peer should hear from the leader
         // before it starts an election.
         RaftServerConfigKeys.Log.Appender.setRetryPolicy(p, "1ms,10, " + timeoutMs / 4 + "ms,1000000000");

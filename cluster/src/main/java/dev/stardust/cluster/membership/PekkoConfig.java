@@ -22,6 +22,8 @@ public final class PekkoConfig {
               loglevel = INFO
               log-dead-letters = off
               jvm-exit-on-fatal-error = off
+              # Artery's hook would close the connections at SIGTERM, before the node can leave the cluster through them.
+              jvm-shutdown-hooks = off
               # Unused, and its classes are generated at run time, which slows the start.
               java-flight-recorder.enabled = off
 
@@ -50,6 +52,8 @@ public final class PekkoConfig {
 
               cluster {
                 jmx.enabled = off
+                # With a finer tick than the system's, the cluster would run a timer thread of its own.
+                scheduler.tick-duration = 50ms
                 # The cluster state decides which hosts are dead. Pekko only reports unreachable ones.
                 down-all-when-unstable = off
                 # How long the oldest live host waits for others before it founds a Pekko cluster.

@@ -245,6 +245,19 @@ class RaftKvStoreTest {
     }
 
     @Test
+    void leaderThatRemovesItselfFirstHandsOver() throws Exception {
+        List<RaftKvStore> all = peers.cluster(2);
+        RaftKvStore leaving = peers.running.get(peers.leader());
+        RaftKvStore staying = all.get(1 - all.indexOf(leaving));
+        long term = await(staying.commit(TestPeers.put("before", "x"))).term();
+
+        await(leaving.removePeer(peers.leader()));
+
+        assertTrue(staying.host().division().orElseThrow().getInfo().getCurrentTerm() > term);
+        assertTrue(await(staying.commit(TestPeers.put("after", "y"))).applied());
+    }
+
+    @Test
     void transactionOfAnOldTermDoesNotApply() throws Exception {
         RaftKvStore one = peers.start(peers.first("n1"));
         peers.leader();

@@ -1,6 +1,7 @@
 package dev.stardust.cluster.membership;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 
 import com.typesafe.config.Config;
 import com.typesafe.config.ConfigFactory;
@@ -48,6 +49,11 @@ final class PekkoConfigTest {
                 HostAddress.SYSTEM, ActorSystemSetup.create(BootstrapSetup.create(config), new WireTypes()));
         systems.add(system);
         return (ExtendedActorSystem) system;
+    }
+
+    @Test
+    void connectionsStayOpenWhileTheProcessShutsDown() {
+        assertFalse(start().settings().JvmShutdownHooks());
     }
 
     @Test

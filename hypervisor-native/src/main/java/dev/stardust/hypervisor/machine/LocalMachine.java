@@ -80,6 +80,17 @@ public interface LocalMachine extends Machine {
      */
     void startDirtyLog();
 
+    /**
+     * Like {@link #startDirtyLog}, but returns sooner if this process must copy the guest's earlier writes from another.
+     * Until the next pause, the caller must then {@link #load} a page before it reads that page from {@link #memory}.
+     */
+    default void startDirtyLogLazily() {
+        startDirtyLog();
+    }
+
+    /** Makes these pages readable after {@link #startDirtyLogLazily}. */
+    default void load(long firstPage, long count) {}
+
     /** Stops dirty page tracking and discards uncollected entries. */
     void stopDirtyLog();
 

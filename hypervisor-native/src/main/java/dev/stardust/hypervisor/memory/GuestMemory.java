@@ -454,6 +454,14 @@ public final class GuestMemory implements AutoCloseable {
         markDirty(guestAddress, length);
     }
 
+    /**
+     * Keeps the RAM mapped at {@link #address} until the result is run, even if this object is closed before. The memory must
+     * still be open, and the result must run once.
+     */
+    public Runnable pin() {
+        return ram.pin();
+    }
+
     @Override
     public void close() {
         List<MemoryBlock> all = blocks();

@@ -4,6 +4,7 @@ import dev.stardust.hypervisor.libc.Libc;
 import dev.stardust.hypervisor.libc.MappedMemory;
 import java.io.IOException;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
 
 /**
  * One part of a guest's memory, with its own kind, backing and page numbers. The host sees it as a contiguous mapping
@@ -25,6 +26,7 @@ public final class MemoryBlock implements AutoCloseable {
 
     private final Kind kind;
     private final DirtyBitmap deviceDirty;
+    private final AtomicInteger users = new AtomicInteger(1);
 
     MemoryBlock(Kind kind, MappedMemory mapping, Backing backing, MemoryRegion... regions) {
         this.kind = kind;
@@ -132,9 +134,21 @@ public final class MemoryBlock implements AutoCloseable {
         return 0;
     }
 
+    /** See {@link GuestMemory#pin}. */
+    Runnable pin() {
+        users.incrementAndGet();
+        return this::unmapIfUnused;
+    }
+
+    private void unmapIfUnused() {
+        if (users.decrementAndGet() == 0) {
+            mapping.close();
+        }
+    }
+
     @Override
     public void close() {
-        mapping.close();
+        unmapIfUnused();
         backing.close();
     }
 }

@@ -123,6 +123,11 @@ public final class Landlock {
         return this;
     }
 
+    /** Returns the files and directories that have a rule. */
+    public List<Path> paths() {
+        return rules.stream().map(Rule::path).toList();
+    }
+
     /** Returns the kernel's Landlock ABI version, or 0 if Landlock is missing or disabled. */
     public static int abi() {
         long abi = Libc.C.syscall(

@@ -4,6 +4,7 @@ import static dev.stardust.hypervisor.sandbox.SandboxNumbers.*;
 
 import dev.stardust.hypervisor.libc.Errno;
 import dev.stardust.hypervisor.libc.Libc;
+import dev.stardust.hypervisor.libc.NativeException;
 import dev.stardust.hypervisor.sandbox.SandboxNumbers.SeccompData;
 import dev.stardust.hypervisor.sandbox.SandboxNumbers.SockFprog;
 import java.lang.ref.Reference;
@@ -60,6 +61,16 @@ public final class Seccomp {
         for (int i = 0; i < comparing; i++) {
             program.jumpIfEqual(values[i] & mask, comparing - i, 0);
         }
+        program.end(REFUSE);
+        program.end(SECCOMP_RET_ALLOW);
+        return this;
+    }
+
+    /** Fails a call with EPERM when an argument, counted from 0, has this value, and allows it otherwise. */
+    public Seccomp refuseIf(Syscall call, int argument, long value) {
+        program.jumpIfEqual(call.number(), 0, 4);
+        program.load(SeccompData.ARGS + argument * ARGUMENT_BYTES);
+        program.jumpIfEqual(value, 0, 1);
         program.end(REFUSE);
         program.end(SECCOMP_RET_ALLOW);
         return this;
@@ -151,7 +162,10 @@ public final class Seccomp {
     }
 
     private void install(long flags) {
-        Libc.check(Libc.C.prctl((int) PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0), "setting no_new_privs");
+        // An earlier filter refuses this call, and has set the flag already.
+        if (Libc.C.prctl((int) PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 && Libc.errno() != Errno.EPERM) {
+            throw new NativeException("setting no_new_privs", Libc.errno());
+        }
         BpfProgram whole = program();
         ByteBuffer instructions = whole.encode();
         ByteBuffer head = ByteBuffer.allocateDirect(SockFprog.SIZE).order(ByteOrder.nativeOrder());

@@ -28,16 +28,19 @@ final class IncomingDisks {
 
     private final MovingDisks disks;
     private final ResolvedSpec vm;
-    private final Map<Integer, DiskChunks> chunks;
+    private final boolean postCopy;
     private final CompletableFuture<?> cancelled = new CompletableFuture<>();
     private final ChunkFetch fetch;
     private final CopyTransfer copies;
     private final long startNs = System.nanoTime();
+    /** What the source has offered, and after {@link #fetch} the part of it that the disks start from. */
+    private volatile Map<Integer, DiskChunks> chunks;
 
     IncomingDisks(MovingDisks disks, ResolvedSpec vm, Attempt attempt, OfferFields offer) {
         this.disks = disks;
         this.vm = vm;
         chunks = offer.diskChunks();
+        postCopy = offer.postCopy();
         fetch = disks.newFetch(offer.mibPerSecond(), cancelled);
         copies = disks.followCopies(Mirrors.namesOf(vm), attempt.id(), attempt.target(), offer.mibPerSecond());
         int own = vm.disks().size();
@@ -69,6 +72,9 @@ final class IncomingDisks {
 
     /** Fetches the chunks of the VM's own disks and of the volumes that it writes to. */
     void fetch() throws IOException {
+        if (!postCopy) { // Post-copy sends the disks before the pages to which their blocks could refer.
+            chunks = disks.chunksToFetch(vm, chunks);
+        }
         for (int position = 0; position < vm.disks().size(); position++) {
             if (!chunks.containsKey(position)) {
                 disks.fetch(

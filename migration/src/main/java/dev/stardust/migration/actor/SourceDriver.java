@@ -80,12 +80,22 @@ final class SourceDriver {
                                     known -> OfferFields.withUptime(offer, known.uptimeMs(System.currentTimeMillis())))
                             .orElse(offer)))
                     .thenApply(state::addedTo)
+                    .whenComplete((offer, failure) -> copies.workers.machine(vm).ifPresent(this::warmUp))
                     .whenComplete((offer, failure) -> {
                         if (failure != null) {
                             copies.sleepAgain(vm, woken.remove(vm));
                         }
                     });
         });
+    }
+
+    /** A failure only means that the session starts later. */
+    private void warmUp(RemoteMachine machine) {
+        copies.beforeStream.run();
+        machine.request(
+                MigrationOps.SEND_WARM_UP,
+                new MigrationOps.WarmUp(copies.aeronFolder.toString(), copies.encrypts),
+                LocalVms.QUICK);
     }
 
     private CompletionStage<String> describe(String vm, String spec) {

@@ -14,6 +14,8 @@ import java.util.Map;
 /** Applies the blocks of a page stream to the target's disks, at the latest by the end of the round. Not thread-safe. */
 public final class BlockReceiver implements PageStreamTarget {
     private static final int RUN_BLOCKS = 64;
+    /** The host starts to write its page cache back after this many blocks, so that the sync after the round is short. */
+    private static final int WRITEBACK_BLOCKS = 4096;
 
     private final MachineDisk[] disks;
 
@@ -23,6 +25,7 @@ public final class BlockReceiver implements PageStreamTarget {
     private int runDisk;
     private long runStart;
     private int runBlocks;
+    private int unwrittenBlocks;
 
     /** By disk. Each revert syncs the disk, so they wait for the end of the round. */
     private final Map<Integer, DirtyBlocks> reverted = new HashMap<>();
@@ -65,7 +68,12 @@ public final class BlockReceiver implements PageStreamTarget {
         if (runBlocks > 0) {
             disks[runDisk].write(
                     runStart * DeltaVolume.BLOCK_BYTES, run.address(), runBlocks * DeltaVolume.BLOCK_BYTES);
+            unwrittenBlocks += runBlocks;
             runBlocks = 0;
+        }
+        if (unwrittenBlocks >= WRITEBACK_BLOCKS) {
+            unwrittenBlocks = 0;
+            disks[runDisk].startWriteback();
         }
     }
 

@@ -13,6 +13,7 @@ import static dev.stardust.migration.page.PageFrameFlyweight.KIND_XOR;
 import static dev.stardust.migration.page.PageFrameFlyweight.KIND_ZERO;
 
 import com.github.luben.zstd.ZstdCompressCtx;
+import dev.stardust.hypervisor.libc.MappedMemory;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.PageHasher;
 import java.nio.ByteBuffer;
@@ -154,6 +155,14 @@ public final class PageEncoder implements AutoCloseable {
         this.masks = new long[slots];
         this.zstd = compression == PageCompression.ZSTD ? new FrameCompressor(MAX_FRAME_BYTES) : null;
         this.zstdContext = zstd == null ? null : FrameCompressor.newContext();
+    }
+
+    /** Loads the native code that encoding and compressing pages needs. */
+    public static void loadLibraries() {
+        try (MappedMemory pages = MappedMemory.anonymous(2 * Pages.SIZE)) {
+            KeyedHasher.random().hash(pages.address(), 1, pages.address() + Pages.SIZE);
+        }
+        FrameCompressor.newContext().close();
     }
 
     /** Copies and hashes pages on this many other threads. Call it before any page is encoded. */

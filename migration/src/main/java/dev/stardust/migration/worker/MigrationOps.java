@@ -6,20 +6,24 @@ import static dev.stardust.vm.worker.protocol.WorkerCodec.fromTree;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.cluster.background.Background;
+import dev.stardust.cluster.security.cipher.AesGcm;
 import dev.stardust.migration.core.RoundProgress;
 import dev.stardust.migration.core.Slowing;
 import dev.stardust.migration.page.KeyedHasher;
+import dev.stardust.migration.page.PageEncoder;
 import dev.stardust.vm.platform.RunsIn;
 import dev.stardust.vm.worker.protocol.WorkerCodec;
 import dev.stardust.vm.worker.protocol.WorkerException;
 import dev.stardust.vm.worker.server.HostedMachine;
 import dev.stardust.vm.worker.server.WorkerOp;
+import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Function;
 
 /**
@@ -60,6 +64,9 @@ public final class MigrationOps {
 
     /** Source: takes no arguments, and returns the chunks of the writable disks by position. */
     public static final String SEND_DISKS = "migration.send.disks";
+
+    /** Source: takes {@link WarmUp}, and loads the code of a session while the target prepares. */
+    public static final String SEND_WARM_UP = "migration.send.warm-up";
 
     /** Source: takes {@link Free}, and returns immediately. The first round skips those pages from then on. */
     public static final String SEND_FREE = "migration.send.free";
@@ -123,6 +130,7 @@ public final class MigrationOps {
 
     private final Map<HostedMachine, MachineMigration> machines = new ConcurrentHashMap<>();
     private final SharedTransports transports = new SharedTransports();
+    private final AtomicBoolean isWarm = new AtomicBoolean();
 
     private MigrationOps() {}
 
@@ -175,6 +183,10 @@ public final class MigrationOps {
     @RunsIn(BOTH)
     public record Known(String index, String key, boolean inPlace) {}
 
+    /** The arguments of {@link #SEND_WARM_UP}. */
+    @RunsIn(BOTH)
+    public record WarmUp(String aeronFolder, boolean sealed) {}
+
     /** The arguments of {@link #SEND_FREE}: the guest's list of its free pages. */
     @RunsIn(BOTH)
     public record Free(byte[] runs) {}
@@ -218,8 +230,24 @@ public final class MigrationOps {
         MigrationOps ops = new MigrationOps();
         Map<String, WorkerOp> all = new HashMap<>(ops.ofSource());
         all.putAll(ops.ofTarget());
+        all.put(SEND_WARM_UP, (args, vm, events) -> CompletableFuture.runAsync(
+                        () -> ops.warmUp(fromTree(args, WarmUp.class)),
+                        Background.shared().executor("send-" + vm.name()))
+                .thenApply(done -> WorkerCodec.emptyBody()));
 
         return Map.copyOf(all);
+    }
+
+    /** A worker's first session would otherwise start with loading its native libraries and Aeron's client. */
+    private void warmUp(WarmUp asked) {
+        if (isWarm.getAndSet(true)) {
+            return;
+        }
+        transports.lease(Path.of(given(asked.aeronFolder())), "").close();
+        if (asked.sealed()) {
+            AesGcm.loadLibrary();
+        }
+        PageEncoder.loadLibraries();
     }
 
     private Map<String, WorkerOp> ofSource() {

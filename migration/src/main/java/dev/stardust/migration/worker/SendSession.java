@@ -280,7 +280,9 @@ final class SendSession {
                     new SourceLog(new SerialLogTimes(Path.of(vm.spec().serialLog())).file()));
         }
         DirtyBitmap pending = new DirtyBitmap(memory.pages());
-        resources.add(vm.claimDirtyLog());
+        // With post-copy, the first round skips pages, which would then be loaded in the pause.
+        resources.add(vm.claimDirtyLog(
+                target.postCopyPages() > 0 ? LocalMachine::startDirtyLog : LocalMachine::startDirtyLogLazily));
         machine.memory().addTouched(pending);
         if (!machine.logsByHash()) {
             // A clone's first report has all its earlier writes, which must not count as written during the migration.

@@ -90,6 +90,7 @@ final class SourceMemory {
         boolean trustsLog = !machine.logsByHash();
         for (long from = 0; from < unsent.pages(); from += SLICE_PAGES) {
             dropFreePages(trustsLog);
+            machine.load(from, Math.min(SLICE_PAGES, unsent.pages() - from));
             forEachInSlice(unsent, from, page -> {
                 unsent.clear(page);
                 dirty.set(page);
@@ -170,6 +171,7 @@ final class SourceMemory {
 
     /** A guest that clears the pages that it frees (init_on_free) relies on finding the zeros later. */
     private void dropRun(long first, long count) {
+        machine.load(first, count);
         for (long page = first; page < first + count; page++) {
             long address = memory.address() + (page << DirtyBitmap.PAGE_SHIFT);
             if (unsent.get(page) && !dirty.get(page) && !NativeBuffer.isZero(address, DirtyBitmap.PAGE_SIZE)) {

@@ -22,6 +22,7 @@ import dev.stardust.ops.setup.config.Settings;
 import dev.stardust.ops.setup.config.StoredMembership;
 import dev.stardust.ops.setup.launch.NodeAddressFile;
 import dev.stardust.vm.host.Inventory;
+import dev.stardust.vm.host.service.Hypervisors;
 import dev.stardust.vm.platform.DataLayout;
 import dev.stardust.vm.state.ClusterState;
 import dev.stardust.vm.state.Kind;
@@ -80,6 +81,9 @@ final class ClusterSession implements AutoCloseable {
      * components start.
      */
     private Credentials credentials;
+
+    /** Kept for the next member, because detecting them takes a second. Null before the first. */
+    private Hypervisors hypervisors;
 
     ClusterSession(Settings settings, NodeKeys keys, Identity identity, WorkerLauncher launcher) {
         this.settings = settings;
@@ -476,7 +480,9 @@ final class ClusterSession implements AutoCloseable {
                     WorkerMain.class,
                     credentials,
                     hostKeys(),
-                    new Peers(this, keys)::respondsAsOld);
+                    new Peers(this, keys)::respondsAsOld,
+                    hypervisors);
+            hypervisors = member.hypervisors();
         } finally {
             kvStore = member == null ? null : open; // A member that fails to start has closed the store.
         }

@@ -21,6 +21,7 @@ public final class WorkerMain {
     /** Runs VMs until a node asks the worker to exit. The only argument is the worker's directory. */
     public static void main(String[] args) throws IOException, InterruptedException {
         WorkerRuntime.run(Path.of(args[0]), ops());
+        ExportOps.finish();
         System.exit(0);
     }
 

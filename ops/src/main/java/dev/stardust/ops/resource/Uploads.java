@@ -50,7 +50,7 @@ public final class Uploads {
      *
      * @param file the file name, without directories
      * @param path the file's path on the client; missing if it has none
-     * @param mark its {@link FileMark}; an upload with the same path and mark is resumed
+     * @param mark its {@code FileMark}; an upload with the same path and mark is resumed
      * @param image the name that the imported image will get; the request fails at once if it is taken
      * @param dataBytes the total number of bytes to send, or 0 if unknown
      */

@@ -32,6 +32,9 @@ class ResidentCommandsTest {
         "pack web, false",
         "snapshot export web-1, false",
         "images --store=here, false",
+        "volume create data, true",
+        "volume create --store here data, false",
+        "token rotate, false",
         "exec web curl -d @body, true",
         "cp a -- --help, false"
     })

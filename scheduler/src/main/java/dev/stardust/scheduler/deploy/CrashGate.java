@@ -11,7 +11,8 @@ import java.util.Optional;
 
 /**
  * Decides whether a VM that a request has started stays up for a short time. An exit with code 0 is no crash, and neither
- * is the failure of a job or a one-off command. The gate does not wait for a health check.
+ * is the failure of a job or a one-off command. The gate does not wait for a health check, or for a command that
+ * continues from saved memory.
  */
 public final class CrashGate implements VmWatch.Gate {
     /** Stands for a number of earlier restarts that the caller does not know. */
@@ -70,7 +71,9 @@ public final class CrashGate implements VmWatch.Gate {
                 || (hasMoved && view.run() != null && view.run().after() != null)) {
             return failed("it exited, and its restart policy has started it again");
         }
-        if (!StartGate.applies(vm.spec()) || view.in(VmState.PAUSED, VmState.SLEEPING)) {
+        if (!StartGate.applies(vm.spec())
+                || view.in(VmState.PAUSED, VmState.SLEEPING)
+                || view.guest().resumed() != null) {
             return passed();
         }
         upSinceMs = StartGate.hasStarted(view) ? Math.min(upSinceMs, nowMs) : NOT_YET;

@@ -116,7 +116,7 @@ public final class VolumePlan {
                 continue;
             }
             int has = sizesMib.computeIfAbsent(volume.name(), name -> wanted);
-            if (back && volume.content() != null && !volume.readOnly()) {
+            if (back && volume.rollsBack()) {
                 if (wanted < has) {
                     requireAlone(vm.spec().name(), volume);
                 }

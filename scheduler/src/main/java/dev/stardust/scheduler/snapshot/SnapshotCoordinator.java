@@ -164,6 +164,13 @@ public final class SnapshotCoordinator {
                 true);
     }
 
+    /** Returns the options that save the state of a VM for its clones. The caller must hold back garbage collection. */
+    public static SnapshotOptions cloneOptions(ClusterState state, String vm) {
+        return SaveRestrictions.savesOnlyDisks(state.vms().get(vm).spec())
+                ? new SnapshotOptions(false, true, 0)
+                : SnapshotOptions.forClones(SnapshotAncestry.latestMemory(state, vm));
+    }
+
     /** Returns null unless the reports are wanted and the VM is running. */
     private CompletionStage<JsonNode> deviceReports(ClusterState state, String vm, SnapshotOptions how) {
         if (how.reports() == null) {

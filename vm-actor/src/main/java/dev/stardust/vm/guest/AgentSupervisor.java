@@ -102,6 +102,10 @@ final class AgentSupervisor {
     private long waitingSinceMs;
     private String problem = "";
     private boolean started;
+
+    /** Whether the guest had no main command yet when this supervisor asked. */
+    private boolean launchedCommand;
+
     private int failures;
     private String health;
     private boolean exitReported;
@@ -278,7 +282,10 @@ final class AgentSupervisor {
     List<Step> workloadStatus(WorkloadStatus status, long nowMs) {
         failedConnects = 0;
         return switch (status.state()) {
-            case NONE -> steps(Do.START_WORKLOAD);
+            case NONE -> {
+                launchedCommand = true;
+                yield steps(Do.START_WORKLOAD);
+            }
             case RUNNING -> workloadRuns(nowMs);
             case EXITED -> exited(status.exit());
         };
@@ -412,7 +419,11 @@ final class AgentSupervisor {
 
     private List<Step> withReport(List<Step> steps) {
         GuestStatus now = new GuestStatus(
-                phase == Phase.UP, health, started, health.equals(GuestStatus.UNHEALTHY) ? problem : "");
+                phase == Phase.UP,
+                health,
+                started,
+                health.equals(GuestStatus.UNHEALTHY) ? problem : "",
+                started && clone && !launchedCommand);
         if (!now.equals(reported)) {
             reported = now;
             steps.add(new Report(now));

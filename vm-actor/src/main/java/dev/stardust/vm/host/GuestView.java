@@ -9,18 +9,20 @@ import com.fasterxml.jackson.annotation.JsonInclude;
  * @param health "starting", "healthy" or "unhealthy"; empty for a VM without a health check
  * @param started whether the guest is set up and its main command has started; may be null
  * @param problem the result and output of the last health check while the guest is unhealthy, otherwise null
+ * @param resumed true if the guest had already started when its memory was saved, otherwise null
  */
 public record GuestView(
         boolean ready,
         String health,
         @JsonInclude(JsonInclude.Include.NON_NULL) Boolean started,
-        @JsonInclude(JsonInclude.Include.NON_NULL) String problem) {
+        @JsonInclude(JsonInclude.Include.NON_NULL) String problem,
+        @JsonInclude(JsonInclude.Include.NON_NULL) Boolean resumed) {
     /** The status of a guest about which nothing is known. */
     public static final GuestView NONE = new GuestView(false, "");
 
     /** Creates a view with only the readiness and the health. */
     public GuestView(boolean ready, String health) {
-        this(ready, health, null, null);
+        this(ready, health, null, null, null);
     }
 
     /** Returns why the guest is unhealthy. */

@@ -8,6 +8,7 @@ import dev.stardust.vm.spec.FastBoot;
 import dev.stardust.vm.spec.Hardware;
 import dev.stardust.vm.spec.MachineOptions;
 import dev.stardust.vm.spec.Shape;
+import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.spec.driver.Capability;
 import dev.stardust.vm.state.ImageBoot;
 import dev.stardust.vm.state.ImageLinux;
@@ -21,6 +22,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
+import java.util.stream.Stream;
 
 /**
  * Computes the cache keys of cached boots. A key is a hash of everything that a Linux guest has seen when it is saved.
@@ -77,18 +79,6 @@ public final class BootKey {
     /** Returns the key of the boot that is saved before any disk is read. The VM must {@link #sharesKernel share it}. */
     public static String ofKernel(ResolvedSpec spec, String machine) throws IOException {
         MachineOptions extras = spec.extras();
-        List<String> serials = HostDisks.serials(spec);
-        Map<String, Integer> slots = new TreeMap<>();
-        Hardware hardware = extras.hardware();
-        if (hardware != null) {
-            // The serial number of a volume follows from its name, which the guest has not read yet.
-            MachineLayout layout = hardware.layout();
-            layout.slots()
-                    .forEach((device, slot) ->
-                            slots.put(serials.contains(device) ? Shape.disk(serials.indexOf(device)) : device, slot));
-            hardware = hardware.withLayout(
-                    new MachineLayout(layout.maxCpus(), layout.cpus(), layout.headroomMib(), layout.addedMib(), slots));
-        }
         Input seen = new Input(
                 VERSION,
                 machine,
@@ -97,7 +87,7 @@ public final class BootKey {
                 spec.linux().kernel().manifest(),
                 LinuxFiles.initrdName(spec.linux()) + " " + LinuxFiles.nfsRole(spec),
                 KernelCommandLine.waiting(spec),
-                List.of(Integer.toString(serials.size())),
+                List.of(Integer.toString(HostDisks.serials(spec).size())),
                 // QEMU's device has other features on a tap than on its user network.
                 spec.networks().stream()
                         .map(nic -> nic.mtu() + (nic.usesNat() ? " nat" : " tap"))
@@ -105,21 +95,46 @@ public final class BootKey {
                 MachineOptions.builder()
                         .devices(extras.devices())
                         .shape(extras.shape())
-                        .hardware(hardware)
+                        .hardware(withoutVolumeNames(spec))
                         .build());
         return StartSource.KERNEL_BOOT_PREFIX + seen.hash();
     }
 
+    /** The serial number of a volume follows from its name, which the guest has not read yet. */
+    private static Hardware withoutVolumeNames(ResolvedSpec spec) {
+        Hardware hardware = spec.extras().hardware();
+        if (hardware == null) {
+            return null;
+        }
+        List<String> serials = HostDisks.serials(spec);
+        Map<String, Integer> slots = new TreeMap<>();
+        MachineLayout layout = hardware.layout();
+        layout.slots()
+                .forEach((device, slot) ->
+                        slots.put(serials.contains(device) ? Shape.disk(serials.indexOf(device)) : device, slot));
+        return hardware.withLayout(
+                new MachineLayout(layout.maxCpus(), layout.cpus(), layout.headroomMib(), layout.addedMib(), slots));
+    }
+
+    /** Whether the guest can mount its root before it sees its volumes, which come after all its own disks. */
+    private static boolean canDeferVolumes(ResolvedSpec spec) {
+        return sharesKernel(spec)
+                && !spec.extras().usesNfs()
+                && spec.extras().shape().detached().isEmpty();
+    }
+
     /**
-     * Returns the key of the boot that is saved with the root mounted. Empty if that boot cannot be shared, for example
-     * because the VM has volumes or a fixed address.
+     * Returns the key of the boot that is saved with the root mounted, before any volume is read. Empty if that boot cannot
+     * be shared, for example because the VM has a fixed address.
      */
     public static Optional<String> of(ResolvedSpec spec, HypervisorChoice hypervisors) throws IOException {
         ImageLinux linux = spec.linux();
         boolean cluster = spec.clusterInterface().isPresent();
+        List<VolumeMount> volumes = spec.extras().volumes();
         if (!isCacheable(spec)
                 || !(linux.init() == null || linux.init().equals(ImageBoot.AGENT))
-                || spec.extras().mounts()
+                || !spec.extras().shares().isEmpty()
+                || (!volumes.isEmpty() && !canDeferVolumes(spec))
                 || spec.extras().replicatesDisks()
                 || ((cluster || !hypervisors.choose(spec).has(Capability.USER_NETWORK))
                         && KernelCommandLine.hasOwnAddress(spec))
@@ -137,11 +152,17 @@ public final class BootKey {
                 linux.kernel().manifest(),
                 LinuxFiles.initrdName(linux),
                 KernelCommandLine.withoutIdentity(spec, spec.networks().isEmpty() ? null : address),
-                spec.disks().stream()
-                        .map(disk -> disk.manifest() + (disk.readOnly() ? " ro" : ""))
+                Stream.concat(
+                                spec.disks().stream().map(disk -> disk.manifest() + (disk.readOnly() ? " ro" : "")),
+                                volumes.stream().map(volume -> "volume"))
                         .toList(),
                 spec.networks().stream().map(Nic::mtu).toList(),
-                spec.extras().withoutHostSettings());
+                volumes.isEmpty()
+                        ? spec.extras().withoutHostSettings()
+                        : spec.withHardware(withoutVolumeNames(spec))
+                                .withVolumes(List.of())
+                                .extras()
+                                .withoutHostSettings());
         return Optional.of(seen.hash());
     }
 }

@@ -51,6 +51,11 @@ public final class KernelCommandLine {
         return agent.toString().strip();
     }
 
+    /** Returns the further option with which a waiting guest leaves its volumes unread until it mounts one. */
+    public static String deferringVolumes(ResolvedSpec spec) {
+        return " stardust.disks=" + spec.disks().size();
+    }
+
     private static void build(
             ResolvedSpec spec, String address, String host, String id, StringBuilder words, StringBuilder agent) {
         ImageLinux linux = spec.linux();

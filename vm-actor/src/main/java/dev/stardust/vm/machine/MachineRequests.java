@@ -19,6 +19,7 @@ import dev.stardust.vm.state.KernelEntry;
 import dev.stardust.vm.state.ResolvedSpec;
 import dev.stardust.vm.state.StartSource;
 import dev.stardust.vm.storage.bind.SharedDirectories;
+import dev.stardust.vm.worker.client.SpareKind;
 import dev.stardust.vm.worker.client.Workers;
 import dev.stardust.vm.worker.protocol.CreateMachine;
 import dev.stardust.vm.worker.protocol.Devices;
@@ -281,6 +282,18 @@ public final class MachineRequests {
     /** Returns whether the machine must not share its worker process with other VMs. */
     public static boolean needsOwnWorker(CreateMachine create, ResolvedSpec spec) {
         return create.arrives() || isAlone(create.devices(), spec);
+    }
+
+    /** Returns the kind of spare worker that the VM would take on this host, or empty if it can take none. */
+    public Optional<SpareKind> spareKind(ResolvedSpec spec, boolean fenced) {
+        if (spec.extras().persistentMemory() != null
+                || hypervisors.describe(spec).isEmpty()) {
+            return Optional.empty();
+        }
+        List<ResolvedSpec.Nic> user =
+                networks.userNetworks(spec, hypervisors.choose(spec).driver());
+        return Optional.of(new SpareKind(
+                hypervisors.accelerator(spec), !user.isEmpty(), networks.tcpPorts(spec.name(), user), fenced));
     }
 
     public DaxWindows windows() {

@@ -15,6 +15,7 @@ import dev.stardust.vm.spec.driver.DriverProfile;
 import dev.stardust.vm.spec.network.ClusterInterface;
 import dev.stardust.vm.spec.network.GuestNic;
 import dev.stardust.vm.spec.network.LinkLocal;
+import dev.stardust.vm.spec.network.PortForward;
 import dev.stardust.vm.state.ResolvedSpec;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -22,6 +23,7 @@ import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
+import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -77,6 +79,23 @@ public final class VmNetworks {
 
     private static boolean isUserNetwork(ResolvedSpec.Nic nic, DriverProfile driver) {
         return nic.usesNat() && driver.has(Capability.USER_NETWORK);
+    }
+
+    /** Returns the attached interfaces that QEMU's user network serves. */
+    List<ResolvedSpec.Nic> userNetworks(ResolvedSpec spec, DriverProfile driver) {
+        return spec.attachedNetworks().stream()
+                .map(spec.networks()::get)
+                .filter(nic -> isUserNetwork(nic, driver))
+                .toList();
+    }
+
+    /** Returns the TCP ports that QEMU opens for these interfaces. */
+    Set<Integer> tcpPorts(String vm, List<ResolvedSpec.Nic> userNetworks) {
+        return userNetworks.stream()
+                .flatMap(nic -> network.relays().inner(vm, nic.ports()).stream())
+                .filter(port -> !port.isUdp())
+                .map(PortForward::hostPort)
+                .collect(Collectors.toSet());
     }
 
     /** Returns the interfaces for a worker, after {@link #attach}. */

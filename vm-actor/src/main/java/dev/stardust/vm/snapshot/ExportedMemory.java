@@ -33,8 +33,9 @@ record ExportedMemory(PatchedManifest manifest, long copiedBytes) {
         try (MappedMemory mapped = MappedMemory.readOnly(fd, length)) {
             DirtyBitmap data = DirtyBitmap.forBytes(length);
             TouchedPages.ofFile(fd, length, data);
+            Manifest stored = parent.map(memory -> memory.manifest().extents()).orElse(null);
             if (Files.notExists(directory.resolve(BaseExport.WINDOWS))) {
-                Manifest all = PageRuns.storeSparse(mapped.address(), length, data::nextSet, sink, THREADS);
+                Manifest all = PageRuns.storeSparse(mapped.address(), length, data::nextSet, stored, sink, THREADS);
                 return new ExportedMemory(PatchedManifest.of(all), all.dataBytes());
             }
             ParentMemory before =
@@ -46,7 +47,7 @@ record ExportedMemory(PatchedManifest manifest, long copiedBytes) {
                 throw new IOException("the worker exported more single pages than it was allowed to. Try again");
             }
             Manifest runs = PageRuns.storeSparse(
-                    mapped.address(), length, page -> nextInWindows(page, data, windows), sink, THREADS);
+                    mapped.address(), length, page -> nextInWindows(page, data, windows), stored, sink, THREADS);
             Manifest pages = PageRuns.storePages(mapped.address(), length, single, sink, THREADS);
             return new ExportedMemory(before.patched(windows, runs, pages), runs.dataBytes() + pages.dataBytes());
         } finally {

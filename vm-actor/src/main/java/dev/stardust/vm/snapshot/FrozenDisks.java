@@ -53,8 +53,14 @@ final class FrozenDisks {
     }
 
     /** Asks the worker to create the next layers before the pause. If this fails, it creates them during the pause. */
-    static CompletionStage<?> prepare(RemoteMachine machine) {
-        return machine.requestLong(DiskOps.PREPARE, Map.of()).exceptionally(failure -> null);
+    static CompletionStage<?> prepare(RemoteMachine machine, ResolvedSpec vm) {
+        return machine.requestLong(DiskOps.PREPARE, Map.of(DiskOps.NO_VOLUMES, omitsVolumes(vm)))
+                .exceptionally(failure -> null);
+    }
+
+    /** The spec of an image boot omits the volumes that its machine has. */
+    static boolean omitsVolumes(ResolvedSpec vm) {
+        return vm.extras().volumes().isEmpty();
     }
 
     /** Flushes the frozen layers so that they can be read. A machine that has exited needs no flush. */

@@ -7,9 +7,13 @@ import dev.stardust.chunk.manifest.PageRuns;
 import dev.stardust.chunk.manifest.PatchedManifest;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.cluster.ring.HashRing;
+import dev.stardust.vm.worker.protocol.BaseExport;
+import dev.stardust.vm.worker.protocol.ExtentHash;
 import java.io.IOException;
 import java.util.BitSet;
 import java.util.Optional;
+import java.util.function.Predicate;
+import java.util.stream.IntStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -20,6 +24,7 @@ import org.slf4j.LoggerFactory;
  */
 public record ParentMemory(String id, PatchedManifest manifest, long maxPages) {
     private static final Logger LOG = LoggerFactory.getLogger(ParentMemory.class);
+    private static final int HASHES_PER_STEP = 4096;
     private static final long WINDOW_BYTES = (long) PageRuns.WINDOW_PAGES * PageRuns.PAGE_BYTES;
 
     /** Each page and the hole after it count towards the limit of a bundle's manifest. Half of that limit is left for windows. */
@@ -61,6 +66,31 @@ public record ParentMemory(String id, PatchedManifest manifest, long maxPages) {
             }
         }
         return true;
+    }
+
+    /**
+     * Sends the hashes of the extents for as long as the worker wants them. Blocks.
+     *
+     * @param worker performs {@link BaseExport#COMPARE}, and returns whether it continues
+     */
+    public void offerHashes(Predicate<BaseExport.Comparison> worker) {
+        Manifest extents = manifest.extents();
+        boolean wanted = worker.test(new BaseExport.Comparison(id, null, false));
+        for (int first = 0; wanted; first += HASHES_PER_STEP) {
+            int end = Math.min(extents.count(), first + HASHES_PER_STEP);
+            byte[] hashes = ExtentHash.encode(
+                    IntStream.range(first, end).mapToObj(this::hash).toList());
+            boolean last = end == extents.count();
+            wanted = worker.test(new BaseExport.Comparison(id, hashes, last)) && !last;
+        }
+    }
+
+    /** No chunk has the content of a patched extent, so it gets a hash that matches nothing. */
+    private ExtentHash hash(int extent) {
+        Manifest extents = manifest.extents();
+        boolean patched = manifest.chunks(extent).count() > 1;
+        return ExtentHash.of(
+                extents.offset(extent), extents.length(extent), patched ? ChunkId.ZERO : extents.id(extent));
     }
 
     /**

@@ -4,6 +4,7 @@ import dev.stardust.hypervisor.machine.MachineStatus.Phase;
 import dev.stardust.vm.spec.SnapshotOptions;
 import dev.stardust.vm.worker.client.RemoteMachine;
 import dev.stardust.vm.worker.protocol.BaseExport;
+import dev.stardust.vm.worker.protocol.DiskOps;
 import dev.stardust.vm.worker.protocol.WorkerCodec;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -28,6 +29,7 @@ final class SnapshotPause {
             Path directory,
             SnapshotOptions options,
             boolean freezesDisks,
+            boolean omitsVolumes,
             boolean resumesGuest,
             Duration limit) {
         Map<String, Object> args = Map.of(
@@ -37,6 +39,8 @@ final class SnapshotPause {
                 options.disksAlone(),
                 BaseExport.NO_DISKS,
                 !freezesDisks,
+                DiskOps.NO_VOLUMES,
+                omitsVolumes,
                 BaseExport.NO_STATE,
                 !options.savesState(),
                 BaseExport.HELD,

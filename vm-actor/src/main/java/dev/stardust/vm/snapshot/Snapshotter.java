@@ -18,6 +18,7 @@ import dev.stardust.vm.storage.HostTasks;
 import dev.stardust.vm.storage.VolumeHolds;
 import dev.stardust.vm.worker.client.RemoteMachine;
 import dev.stardust.vm.worker.protocol.BaseExport;
+import dev.stardust.vm.worker.protocol.WorkerCodec;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -31,6 +32,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -100,17 +102,20 @@ public final class Snapshotter {
     public CompletionStage<Snapshot> save(
             ResolvedSpec vm, RemoteMachine machine, PauseHooks hooks, SnapshotOptions options) {
         Run run = begin(vm);
-        String id = options.parent() == null ? null : UUID.randomUUID().toString();
+        String id = options.parent() == null || options.untracked() != null
+                ? null
+                : UUID.randomUUID().toString();
         CompletableFuture<Optional<ParentMemory>> parent = loadParent(vm, options);
         CompletionStage<Export> export = run.held
                 .thenCompose(held -> trigger.await(vm.name(), machine, hooks))
                 .thenCompose(ready -> host.memoryComplete(vm))
                 .thenCompose(complete -> hasDisks(vm)
-                        ? FrozenDisks.prepare(machine).thenAccept(prepared -> {})
+                        ? FrozenDisks.prepare(machine, vm).thenAccept(prepared -> {})
                         : CompletableFuture.completedStage(null))
                 // QEMU syncs its disks when it pauses. Flushing first keeps the pause short.
                 .thenCompose(prepared -> FrozenDisks.flush(machine).exceptionally(failure -> null))
                 .thenCompose(flushed -> parent)
+                .thenCompose(loaded -> compare(vm, machine, loaded).thenApply(compared -> loaded))
                 .thenCompose(loaded ->
                         capture(vm, machine, hooks, options, precopyArguments(directory(vm, machine), id, loaded)))
                 .whenComplete((files, failure) -> run.captured.complete(null));
@@ -153,6 +158,26 @@ public final class Snapshotter {
                                 options.patches() != null,
                                 chunks),
                         blocking);
+    }
+
+    /** Lets the worker find the changes that its dirty page log has not seen. After a failure, it copies all memory. */
+    private CompletionStage<Void> compare(ResolvedSpec vm, RemoteMachine machine, Optional<ParentMemory> parent) {
+        if (parent.isEmpty()) {
+            return CompletableFuture.completedStage(null);
+        }
+        Predicate<BaseExport.Comparison> worker = step -> machine.request(BaseExport.COMPARE, step, EXPORT_TIMEOUT)
+                .thenApply(reply -> WorkerCodec.fromTree(reply, BaseExport.Compared.class))
+                .toCompletableFuture()
+                .join()
+                .continues();
+        return CompletableFuture.runAsync(() -> parent.get().offerHashes(worker), blocking)
+                .exceptionally(failure -> {
+                    LOG.info(
+                            "cannot compare the memory of VM {} with its last snapshot: {}",
+                            vm.name(),
+                            Causes.text(failure));
+                    return null;
+                });
     }
 
     private Map<String, String> precopyArguments(Path directory, String id, Optional<ParentMemory> parent) {
@@ -259,6 +284,7 @@ public final class Snapshotter {
                         directory,
                         options,
                         hasDisks(vm),
+                        FrozenDisks.omitsVolumes(vm),
                         vm.hypervisor().driver().has(Capability.SAVE_MEMORY),
                         exportTimeout(vm))
                 .handle((taken, failure) -> hooks.afterResume().get().thenApply(told -> {

@@ -16,6 +16,7 @@ import com.fasterxml.jackson.annotation.JsonInclude;
  * @param withoutVolumes true to leave out the volumes of a stopped VM, which other VMs may be using; otherwise null
  * @param patches true if the changes from {@code parent} may be stored as single pages, otherwise null
  * @param barrier the id of a snapshot of several VMs, all of which pause before any is captured; otherwise null
+ * @param untracked true if this state will be no parent, so that changes still count from {@code parent}; otherwise null
  */
 public record SnapshotOptions(
         boolean quiesce,
@@ -27,7 +28,8 @@ public record SnapshotOptions(
         @JsonInclude(JsonInclude.Include.NON_NULL) String parent,
         @JsonInclude(JsonInclude.Include.NON_NULL) Boolean withoutVolumes,
         @JsonInclude(JsonInclude.Include.NON_NULL) Boolean patches,
-        @JsonInclude(JsonInclude.Include.NON_NULL) String barrier) {
+        @JsonInclude(JsonInclude.Include.NON_NULL) String barrier,
+        @JsonInclude(JsonInclude.Include.NON_NULL) Boolean untracked) {
     /** A full snapshot, taken without quiescing the guest. */
     public static final SnapshotOptions WHOLE = new SnapshotOptions(false, false, 0);
 
@@ -45,7 +47,7 @@ public record SnapshotOptions(
             String parent,
             Boolean withoutVolumes,
             Boolean patches) {
-        this(quiesce, disksAlone, level, devices, reports, withoutDisks, parent, withoutVolumes, patches, null);
+        this(quiesce, disksAlone, level, devices, reports, withoutDisks, parent, withoutVolumes, patches, null, null);
     }
 
     /**
@@ -54,7 +56,12 @@ public record SnapshotOptions(
      * @param parent null to save only the disks
      */
     public static SnapshotOptions behind(String barrier, String parent) {
-        return new SnapshotOptions(false, parent == null, 0, null, null, null, parent, null, true, barrier);
+        return new SnapshotOptions(false, parent == null, 0, null, null, null, parent, null, true, barrier, null);
+    }
+
+    /** Returns the options for the state that clones start from. It shares the unchanged memory with {@code parent}. */
+    public static SnapshotOptions forClones(String parent) {
+        return new SnapshotOptions(false, false, 0, null, null, null, parent, null, true, null, true);
     }
 
     /** Creates options that store changes as whole windows. */

@@ -123,6 +123,11 @@ public record VolumeMount(
         return (int) Sizes.mib(text).orElseThrow();
     }
 
+    /** Whether a restore or a reset of the VM replaces the volume's data with {@link #content}. */
+    public boolean rollsBack() {
+        return content != null && !readOnly;
+    }
+
     /** Returns a copy with another size in MiB. */
     public VolumeMount sized(int mib) {
         return new VolumeMount(name, path, readOnly, mib, content, was, replicated, dedup, populate);

@@ -28,6 +28,11 @@ public final class CountingSink implements ChunkSink {
     }
 
     @Override
+    public void skip(int bytes) throws IOException {
+        progress.advance(bytes);
+    }
+
+    @Override
     public void sync() throws IOException {
         sink.sync();
     }

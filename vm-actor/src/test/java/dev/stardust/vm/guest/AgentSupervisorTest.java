@@ -20,9 +20,9 @@ import org.junit.jupiter.api.Test;
 
 class AgentSupervisorTest {
     private static final int EBUSY = 16;
-    private static final Step READY = new Report(new GuestStatus(true, "", false, ""));
-    private static final Step STARTED = new Report(new GuestStatus(true, "", true, ""));
-    private static final Step AWAY = new Report(new GuestStatus(false, "", false, ""));
+    private static final Step READY = new Report(new GuestStatus(true, "", false, "", false));
+    private static final Step STARTED = new Report(new GuestStatus(true, "", true, "", false));
+    private static final Step AWAY = new Report(new GuestStatus(false, "", false, "", false));
 
     private long nowMs = 1_000;
 
@@ -129,7 +129,7 @@ class AgentSupervisorTest {
         policies.begin();
         connect(policies, nowMs);
         assertEquals(List.of(Do.FOLLOW, STARTED), policies.workloadStatus(status(State.RUNNING, 0), nowMs));
-        assertEquals(List.of(new Report(new GuestStatus(false, "", true, ""))), policies.lost(nowMs));
+        assertEquals(List.of(new Report(new GuestStatus(false, "", true, "", false))), policies.lost(nowMs));
         assertEquals(List.of(Do.CONNECT), sleep(policies));
         connect(policies, nowMs);
         assertEquals(
@@ -138,6 +138,22 @@ class AgentSupervisorTest {
         policies.lost(nowMs);
         sleep(policies);
         assertEquals(List.of(Do.SET_TIME, STARTED), connect(policies, nowMs), "it is not started again");
+    }
+
+    @Test
+    void reportsAResumedCommandOnlyIfItRanInTheSavedMemory() {
+        for (State saved : List.of(State.RUNNING, State.NONE)) {
+            AgentSupervisor policies = new AgentSupervisor(true, false, true, null);
+            policies.begin();
+            connect(policies, nowMs);
+            assertFalse(policies.view().resumed());
+            policies.workloadStatus(status(saved, 0), nowMs);
+            policies.lost(nowMs);
+            sleep(policies);
+            connect(policies, nowMs);
+            policies.workloadStatus(status(State.RUNNING, 0), nowMs);
+            assertEquals(new GuestStatus(true, "", true, "", saved == State.RUNNING), policies.view());
+        }
     }
 
     @Test
@@ -171,13 +187,13 @@ class AgentSupervisorTest {
         assertEquals(List.of(), policies.pong(nowMs));
         assertEquals(List.of(Do.PING), sleep(policies));
         assertEquals(List.of(Do.CLOSE), sleep(policies));
-        assertEquals(List.of(new Report(new GuestStatus(false, "", true, ""))), policies.lost(nowMs));
+        assertEquals(List.of(new Report(new GuestStatus(false, "", true, "", false))), policies.lost(nowMs));
         assertEquals(List.of(Do.CONNECT), sleep(policies));
     }
 
     private static Step healthIs(String health) {
-        return new Report(
-                new GuestStatus(true, health, true, health.equals("unhealthy") ? "it did not finish within 5 s" : ""));
+        return new Report(new GuestStatus(
+                true, health, true, health.equals("unhealthy") ? "it did not finish within 5 s" : "", false));
     }
 
     /** Answers pings until the next health check is due. */
@@ -294,7 +310,7 @@ class AgentSupervisorTest {
         assertEquals(
                 List.of(
                         AgentSupervisor.Do.SET_TIME,
-                        new AgentSupervisor.Report(new GuestStatus(true, "healthy", true, ""))),
+                        new AgentSupervisor.Report(new GuestStatus(true, "healthy", true, "", false))),
                 guest.connected(130_000));
     }
 

@@ -6,17 +6,21 @@ import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.hypervisor.boot.BootSpec;
+import dev.stardust.hypervisor.machine.KvmSupport;
 import dev.stardust.vm.machine.hotplug.BootHardware;
 import dev.stardust.vm.spec.Boot;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.spec.DiskLimit;
 import dev.stardust.vm.spec.MachineOptions;
 import dev.stardust.vm.spec.VolumeMount;
+import dev.stardust.vm.spec.driver.Accelerator;
 import dev.stardust.vm.state.ImageLinux;
 import dev.stardust.vm.state.ResolvedSpec;
 import dev.stardust.vm.state.StoredFile;
+import dev.stardust.vm.worker.qemu.QemuSupport;
 import java.io.IOException;
 import java.util.List;
+import java.util.Optional;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -57,6 +61,27 @@ final class BootKeyTest {
         assertEquals(
                 "stardust.host=db stardust.id=0123 stardust.root=/dev/vda stardust.rootfstype=ext4 stardust.init=agent stardust.volumes stardust.ip=dhcp",
                 KernelCommandLine.agentOptions(DB, "dhcp"));
+    }
+
+    @Test
+    void theImageBootDependsOnlyOnTheNumberOfVolumes() throws IOException {
+        VolumeMount uploads = new VolumeMount("uploads", "/srv", true, 4096);
+        String key = imageKey(DB).orElseThrow();
+
+        assertEquals(
+                key, imageKey(DB.named("web").withVolumes(List.of(uploads))).orElseThrow());
+        for (List<VolumeMount> volumes : List.of(
+                List.<VolumeMount>of(), List.of(uploads, DB.extras().volumes().get(0)))) {
+            assertNotEquals(key, imageKey(DB.withVolumes(volumes)).orElseThrow());
+        }
+        assertEquals(Optional.empty(), imageKey(DB.toBuilder().strict(true).build()), "it reads its volumes at once");
+    }
+
+    private static Optional<String> imageKey(ResolvedSpec vm) throws IOException {
+        return BootKey.of(
+                BootHardware.assign(vm),
+                new HypervisorChoice(
+                        new KvmSupport(true, true, ""), new QemuSupport(false, Accelerator.TCG, "not installed")));
     }
 
     @Test

@@ -5,21 +5,25 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.ManifestFiles;
 import dev.stardust.chunk.manifest.PageRuns;
 import dev.stardust.chunk.manifest.PatchedManifest;
+import dev.stardust.chunk.store.ChunkSink;
 import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.chunk.volume.lazy.LazyFile;
 import dev.stardust.chunk.volume.lazy.MemoryFetcher;
 import dev.stardust.vm.worker.protocol.BaseExport;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Random;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -132,6 +136,32 @@ class ExportedMemoryTest {
             mostPatches = Math.max(mostPatches, memory.patches().count());
         }
         assertTrue(mostPatches > WINDOW, "the chain had only " + mostPatches + " patches");
+    }
+
+    @Test
+    void aCompleteExportStoresOnlyTheChunksThatItsParentLacks() throws IOException {
+        ChunkId parent = full();
+        byte[] window = new byte[WINDOW * PAGE];
+        random.nextBytes(window);
+        System.arraycopy(window, 0, ram, 3 * window.length, window.length);
+        Files.write(directory.resolve(BaseExport.MEMORY), ram);
+        List<ChunkId> written = new CopyOnWriteArrayList<>();
+        ChunkSink sink = new ChunkSink() {
+            @Override
+            public int put(ChunkId id, ByteBuffer raw) throws IOException {
+                written.add(id);
+                return store.put(id, raw);
+            }
+
+            @Override
+            public void sync() {}
+        };
+        ParentMemory before = new ParentMemory("", PatchedManifest.read(parent, store), 0);
+
+        ExportedMemory stored = ExportedMemory.store(directory, ram.length, Optional.of(before), sink);
+
+        assertEquals(List.of(Blake3.hash(window)), written);
+        assertArrayEquals(ram, restored(stored.manifest()));
     }
 
     @Test

@@ -37,6 +37,8 @@ final class LinkedNodes {
 
     private static final int PORT_BASE = 7700;
     private static final int START_TIMEOUT_MS = 180_000;
+    private static final int DEDUP_TIMEOUT_MS = 600_000;
+    private static final int DEDUP_IDLE_MS = 10_000;
     private static final ObjectMapper JSON =
             new ObjectMapper().disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES);
 
@@ -72,6 +74,26 @@ final class LinkedNodes {
 
     JsonNode get(String path) {
         return client.get(path);
+    }
+
+    /** Waits until the writable layers of all disks are smaller than {@code maxBytes}, and no longer shrink. */
+    void awaitDeduplication(long maxBytes) {
+        // These only shorten the wait.
+        run("cluster set dedup-after 5");
+        run("cluster set dedup-rate 128");
+        LocalCluster.await("the disks are deduplicated", DEDUP_TIMEOUT_MS, () -> {
+            long before = writableBytes();
+            LinkMeter.sleep(DEDUP_IDLE_MS);
+            return before < maxBytes && writableBytes() >= before;
+        });
+        run("cluster set dedup-after 60");
+        run("cluster set dedup-rate 8");
+    }
+
+    private long writableBytes() {
+        return get("/usage").findValues("writableBytes").stream()
+                .mapToLong(JsonNode::asLong)
+                .sum();
     }
 
     /** Measures a command that moves a volume or a stopped VM. */

@@ -44,6 +44,7 @@ public final class MigrateCommand implements Callable<Integer>, Need.Declared {
 
     private enum Part {
         FIRST(Row.FIRST),
+        DEDUPLICATED(Row.DEDUPLICATED),
         RETURN(Row.RETURN),
         CLONE(Row.CLONE),
         DISTANT(Row.LONG_DISTANCE),
@@ -66,8 +67,8 @@ public final class MigrateCommand implements Callable<Integer>, Need.Declared {
             paramLabel = "PART",
             split = ",",
             description =
-                    "Run only these parts, separated by commas: first, return, clone, distant and unlimited move the Debian"
-                            + " guest; volume, dedup and postcopy move random data; loopback moves the test guest (default: all).")
+                    "Run only these parts, separated by commas: first, deduplicated, return, clone, distant and unlimited"
+                            + " move the Debian guest; volume, dedup and postcopy move random data; loopback moves the test guest (default: all).")
     private List<Part> parts;
 
     @Option(

@@ -1,11 +1,9 @@
 package dev.stardust.chaos.bench.migrate;
 
-import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.bench.vmm.BenchPrograms;
 import dev.stardust.chaos.linux.ContainerArchive;
 import dev.stardust.chaos.net.ShapedLink.Shape;
 import dev.stardust.chaos.report.ReportTable;
-import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -21,9 +19,6 @@ final class NoiseParts {
     private static final int TIMEOUT_MS = 600_000;
     private static final double MAX_SHARE_OF_DISK = 0.02;
     private static final double MAX_SHARE_OF_MEMORY = 1.3;
-
-    /** Deduplication has finished when the writable layers are small, and unchanged for this long. */
-    private static final int DEDUP_IDLE_MS = 10_000;
 
     /** Slow enough that an emulated guest can write at three times this rate. */
     private static final Shape POST_COPY_LINK = new Shape(100, 0, 0);
@@ -73,31 +68,18 @@ final class NoiseParts {
         try (LinkedHosts hosts = LinkedHosts.create(Shape.GIGABIT)) {
             NoiseParts part = new NoiseParts(hosts, tls, table);
             LinkedNodes nodes = part.nodes;
-            // These only shorten the wait before the move.
-            nodes.run("cluster set dedup-after 5");
-            nodes.run("cluster set dedup-rate 128");
             for (String host : List.of(LinkedNodes.FIRST, LinkedNodes.SECOND)) {
                 nodes.run("run -d --name on-" + host + " --host " + host + " " + IMAGE + " sleep 100000");
                 nodes.run("exec on-" + host + " -- " + part.program + " write /file " + mib);
                 nodes.run("stop on-" + host);
             }
-            LocalCluster.await("both disks are deduplicated", TIMEOUT_MS, () -> {
-                long before = part.writableBytes();
-                LinkMeter.sleep(DEDUP_IDLE_MS);
-                return before < ((long) mib << 20) / 2 && part.writableBytes() == before;
-            });
+            nodes.awaitDeduplication(((long) mib << 20) / 2);
             String vm = "on-" + LinkedNodes.FIRST;
             LinkMeter.Cost cost = part.measure("migrate " + vm + " --to " + LinkedNodes.SECOND);
             nodes.run("start " + vm);
             nodes.run("exec " + vm + " -- " + part.program + " check /file " + mib);
             part.addRow("a deduplicated disk whose chunks the target has", mib, cost, MAX_SHARE_OF_DISK);
         }
-    }
-
-    private long writableBytes() {
-        return nodes.get("/usage").findValues("writableBytes").stream()
-                .mapToLong(JsonNode::asLong)
-                .sum();
     }
 
     /** Migrates a guest that rewrites its memory faster than the link can carry it. */

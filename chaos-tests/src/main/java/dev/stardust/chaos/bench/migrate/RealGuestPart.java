@@ -53,7 +53,11 @@ final class RealGuestPart {
         for (int round = 0; round < rounds; round++) {
             for (List<Row> group : groups) {
                 if (withStardust) {
-                    measureStardust(group);
+                    group.stream()
+                            .collect(Collectors.groupingBy(
+                                    row -> row == Row.DEDUPLICATED, LinkedHashMap::new, Collectors.toList()))
+                            .values()
+                            .forEach(this::measureStardust);
                 }
                 if (withQemu) {
                     measureQemu(group);
@@ -96,6 +100,9 @@ final class RealGuestPart {
                 current = row;
                 if (row == Row.RETURN && !group.contains(Row.FIRST)) {
                     nodes.migrate(VM);
+                }
+                if (row == Row.DEDUPLICATED) {
+                    nodes.awaitDeduplication((long) image.textMib() << 20 >> 4);
                 }
                 String vm = row == Row.CLONE || row == Row.UNPACKED_CLONE ? "clone" : VM;
                 if (row == Row.UNPACKED_CLONE) {

@@ -5,6 +5,8 @@ import dev.stardust.chaos.net.ShapedLink.Shape;
 /** A situation in which Stardust is compared with QEMU, and the highest acceptable ratios to QEMU. */
 enum Row {
     FIRST("1 Gbit/s, first move", 1.0, true),
+    /** The guest's writes have become chunks, which the target lacks. */
+    DEDUPLICATED("1 Gbit/s, first move, deduplicated", 1.0, true),
     RETURN("1 Gbit/s, return", 0.8, true),
     CLONE("1 Gbit/s, clone", 0.8, true),
     /** The target has run a clone of the snapshot, and so has its memory as a file. */
@@ -30,6 +32,6 @@ enum Row {
 
     /** Whether the target has nothing but the image. */
     boolean isFirst() {
-        return this == FIRST || this == LONG_DISTANCE || this == UNLIMITED;
+        return this == FIRST || this == DEDUPLICATED || this == LONG_DISTANCE || this == UNLIMITED;
     }
 }

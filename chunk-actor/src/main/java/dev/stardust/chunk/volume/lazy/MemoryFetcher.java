@@ -1,5 +1,6 @@
 package dev.stardust.chunk.volume.lazy;
 
+import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.FastCdc;
 import dev.stardust.chunk.chunk.NativeBuffer;
 import dev.stardust.chunk.manifest.Manifest;
@@ -9,6 +10,7 @@ import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.retry.RetryPolicy;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.BitSet;
@@ -226,7 +228,24 @@ public final class MemoryFetcher implements AutoCloseable {
     }
 
     private CompletableFuture<?> fetch(int... pieces) {
-        return CompletableFuture.completedFuture(file.chunks(pieces)).thenCompose(source::bring);
+        return CompletableFuture.completedFuture(file.chunks(pieces))
+                .thenCompose(chunks -> areLocal(chunks)
+                        ? CompletableFuture.completedFuture(null)
+                        : source.bring(chunks).thenAccept(report -> {}));
+    }
+
+    /** A fetch completes on another thread, which would make a guest wait for the next poll. */
+    private boolean areLocal(List<ChunkId> chunks) {
+        try {
+            for (ChunkId id : chunks) {
+                if (!source.seemsToHave(id)) {
+                    return false;
+                }
+            }
+            return true;
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 
     private boolean tryFill(CompletableFuture<?> coming, NativeBuffer scratch, int... pieces) {

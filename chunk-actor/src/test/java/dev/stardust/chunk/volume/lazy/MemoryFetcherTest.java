@@ -79,11 +79,14 @@ class MemoryFetcherTest {
 
     private MemoryFetcher arrival() throws IOException {
         ChunkTier source = (ChunkTier) Proxy.newProxyInstance(
-                getClass().getClassLoader(),
-                new Class<?>[] {ChunkTier.class},
-                (self, method, args) -> args[0] instanceof Collection<?> ids && !Collections.disjoint(ids, away)
-                        ? CompletableFuture.failedFuture(new IOException("its host is away"))
-                        : method.invoke(store, args));
+                getClass().getClassLoader(), new Class<?>[] {ChunkTier.class}, (self, method, args) -> {
+                    if (method.getName().equals("seemsToHave")) {
+                        return !away.contains((ChunkId) args[0]);
+                    }
+                    return args[0] instanceof Collection<?> ids && !Collections.disjoint(ids, away)
+                            ? CompletableFuture.failedFuture(new IOException("its host is away"))
+                            : method.invoke(store, args);
+                });
         return new MemoryFetcher(file, whole, PatchedManifest.of(manifest), source, new MemoryFetcher.Listener() {
             @Override
             public void touched(int[] pieces) {}

@@ -62,6 +62,7 @@ public final class DownCommand implements Callable<Integer> {
             return List.of();
         }
         return CompletableFuture.supplyAsync(() -> {
+                    WarmUpVm.remove(client);
                     String host = client.ask(Nodes.SELF, null).id();
                     return Stream.of(client.ask(Vms.LIST, null))
                             .filter(vm -> host.equals(vm.hostId())

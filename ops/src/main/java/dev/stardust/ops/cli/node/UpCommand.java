@@ -31,7 +31,7 @@ import picocli.CommandLine.Option;
         mixinStandardHelpOptions = true,
         description = {
             "Start Stardust on this machine.",
-            "Starts a node in the background, creates a one-host cluster and builds the image busybox. Steps that are already done are skipped. The node's options are saved for the next 'up'; changing one restarts the node, but not its VMs. With --bind auto, the node listens on this machine's network address, so that other machines can join."
+            "Starts a node in the background, creates a one-host cluster and builds the image busybox. On a single host, it then boots that image once in the background, so that the first VM starts faster. Steps that are already done are skipped. The node's options are saved for the next 'up'; changing one restarts the node, but not its VMs. With --bind auto, the node listens on this machine's network address, so that other machines can join."
         },
         footer = {"stardust up", "stardust up --bind auto", "stardust up --join 10.0.0.1 --token TOKEN"})
 public final class UpCommand implements Callable<Integer> {
@@ -89,6 +89,7 @@ public final class UpCommand implements Callable<Integer> {
         }
         Closeable lock = lock(node);
         try (lock) {
+            boolean wasRunning = node.isRunning();
             Nodes.Self self = target == null ? create(options) : join(target, options);
             if (self.state().equals("starting")) {
                 print(
@@ -102,10 +103,9 @@ public final class UpCommand implements Callable<Integer> {
                 }
                 return 0;
             }
-            if (target == null && !noImage) {
-                prepareImage();
-            }
-            printNextSteps();
+            boolean wantsImage = target == null && !noImage;
+            boolean built = wantsImage && prepareImage();
+            printNextSteps(wantsImage && (built || !wasRunning));
         }
         return 0;
     }
@@ -223,14 +223,16 @@ public final class UpCommand implements Callable<Integer> {
                 .anyMatch(image -> image.name().equals(IMAGE));
     }
 
-    private void prepareImage() throws IOException {
+    /** Returns false if the image already exists. */
+    private boolean prepareImage() throws IOException {
         ApiClient client = client();
         if (hasImage(client)) {
-            return;
+            return false;
         }
         print("Building the image " + IMAGE + ". The first build downloads Debian's kernel.");
         try {
             buildImage(client);
+            return true;
         } catch (IOException | CliException e) {
             throw new CliException(
                     CliException.REFUSED,
@@ -255,7 +257,7 @@ public final class UpCommand implements Callable<Integer> {
         }
     }
 
-    private void printNextSteps() throws IOException {
+    private void printNextSteps(boolean warmsUp) throws IOException {
         ApiClient client = client();
         NodeConfig config = node.config();
         Nodes.Self self = SelfTestStatus.await(() -> client.ask(Nodes.SELF, null));
@@ -270,6 +272,12 @@ public final class UpCommand implements Callable<Integer> {
                     + "; '" + data.command("doctor") + "' shows why.");
         }
         SelfTestStatus.notice(found, data.command("doctor")).ifPresent(UpCommand::print);
+        if (warmsUp
+                && cluster.hosts() == 1
+                && found != null
+                && (found.kvm().linux() || found.qemu().usable())) {
+            warmUp(client);
+        }
         print("");
         if (!NodeOptions.defaultsTo(config.address(), config.tokenFile())) {
             print("Use this node:  export STARDUST_NODE=" + config.address() + " STARDUST_TOKEN_FILE="
@@ -281,6 +289,17 @@ public final class UpCommand implements Callable<Integer> {
         print("Stop the node:  " + sudo() + data.command("down"));
         if (join == null) {
             printJoinCommand(client, config, cluster);
+        }
+    }
+
+    private static void warmUp(ApiClient client) {
+        try {
+            if (WarmUpVm.start(client)) {
+                print("The VM " + WarmUpVm.NAME + " boots " + IMAGE
+                        + " once in the background, so that your VMs start faster.");
+            }
+        } catch (CliException e) {
+            print("Note: cannot boot " + IMAGE + " in advance, so the first VM may start slowly: " + e.getMessage());
         }
     }
 

@@ -385,7 +385,13 @@ public final class RunCommand implements Callable<Integer> {
     }
 
     private int runBundle() throws IOException {
-        CliContext.current().requirePlainJvm();
+        boolean temporary = alone || !node.isKnown();
+        // Passwords, proxies and a temporary node need the caller's process.
+        if (temporary
+                || BundleFile.isOnWeb(word)
+                || !BundleFile.seemsPlain(CliContext.current().path(word))) {
+            CliContext.current().requirePlainJvm();
+        }
         if (command.contains(BundleDeclarations.OPTION)) {
             throw new CliException(
                     CliException.USAGE,
@@ -428,7 +434,6 @@ public final class RunCommand implements Callable<Integer> {
         if (!mounts.isEmpty()) {
             vm.put("volumes", mounts);
         }
-        boolean temporary = alone || !node.isKnown();
         Consumer<ApiClient> start = client -> {
             HostDirectoryPlacement.choose(client, vm);
             network.addDisconnected(vm);

@@ -131,6 +131,7 @@ public final class NodeRuntime implements AutoCloseable {
      * @param credentials used to encrypt all traffic between nodes; null for plain text
      * @param hostKeys the keys that the Raft store uses
      * @param respondsAsOld see {@link OldNodes#requireNoneRuns}
+     * @param detected the hypervisors that an earlier member of this process has found, or null to detect them
      */
     public static NodeRuntime start(
             Settings settings,
@@ -140,12 +141,13 @@ public final class NodeRuntime implements AutoCloseable {
             Class<?> workerMain,
             Credentials credentials,
             HostKeys hostKeys,
-            Predicate<String> respondsAsOld)
+            Predicate<String> respondsAsOld,
+            Hypervisors detected)
             throws IOException, InterruptedException {
         NodeRuntime member = new NodeRuntime(settings, identity, kvStore, credentials);
         member.components.add(kvStore);
         try {
-            member.open(launcher, workerMain, hostKeys, respondsAsOld);
+            member.open(launcher, workerMain, hostKeys, respondsAsOld, detected);
             return member;
         } catch (IOException | InterruptedException | RuntimeException e) {
             member.close();
@@ -153,12 +155,20 @@ public final class NodeRuntime implements AutoCloseable {
         }
     }
 
-    private void open(WorkerLauncher launcher, Class<?> workerMain, HostKeys hostKeys, Predicate<String> respondsAsOld)
+    private void open(
+            WorkerLauncher launcher,
+            Class<?> workerMain,
+            HostKeys hostKeys,
+            Predicate<String> respondsAsOld,
+            Hypervisors detected)
             throws IOException, InterruptedException {
         String hostId = identity.hostId();
         HostAddress self = address();
         Path data = settings.data();
-        CompletionStage<Hypervisors> probe = VmRuntime.probeHypervisors(settings, blocking);
+        CompletionStage<Hypervisors> probe =
+                detected == null || detected.kvm().timeoutWarning().isPresent()
+                        ? VmRuntime.probeHypervisors(settings, blocking)
+                        : CompletableFuture.completedStage(detected);
         components.add(lease.watchEnds());
         keys = components.add(new ClusterKeyStore(
                 kvStore, hostId, hostKeys, () -> Set.copyOf(stateCache.now().living())));

@@ -43,6 +43,7 @@ import dev.stardust.vm.host.service.MigrationCache;
 import dev.stardust.vm.host.service.MovingVolumes;
 import dev.stardust.vm.host.service.Replicas;
 import dev.stardust.vm.host.service.SerialLogs;
+import dev.stardust.vm.host.service.SpareDemand;
 import dev.stardust.vm.machine.WorkerMove;
 import dev.stardust.vm.machine.dedup.FileSystemMeter;
 import dev.stardust.vm.memory.persistent.MemoryHost;
@@ -245,6 +246,7 @@ final class VmRuntime {
         vmHost.resume(running);
         storage.saves().start(vm -> workers.machine(vm).isPresent());
         components.add(localDisks().deduplicate(member.stateCache()));
+        components.add(SpareDemand.follow(hostId, vmHost.services(), member.stateCache()));
     }
 
     /** Starts to follow the cluster state, once this node's view of it is current. */

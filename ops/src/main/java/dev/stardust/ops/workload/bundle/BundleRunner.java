@@ -32,6 +32,7 @@ import dev.stardust.vm.state.StateCache;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
@@ -111,9 +112,9 @@ public final class BundleRunner {
         }
         wanted.put("name", name).put("base", packed.name());
         SnapshotEntry snapshot = bundle.snapshot(keys);
-        // A file from elsewhere could copy the index of a bundle that has run here, without having its chunks.
-        String identity = bundle.file().root() + (bundle.trusted() ? "" : " " + bundle.file());
-
+        // A file without an identity is verified on every run.
+        String identity =
+                bundle.file().identity().orElseGet(() -> UUID.randomUUID().toString());
         if (forRuns.knows(identity, bundle.vm()) || !loadsLazily(bundle)) {
             forRuns.take(identity, bundle.contents(), bundle.vm(), chunkNode.tier(), job::progress);
             return starter.run(wanted, snapshot, job);

@@ -2,9 +2,9 @@ package dev.stardust.ops.workload.image;
 
 import dev.stardust.ops.api.input.Names;
 import dev.stardust.ops.api.input.UploadStore;
-import dev.stardust.ops.resource.FileMark;
 import dev.stardust.ops.resource.Uploads;
 import dev.stardust.ops.resource.Uploads.State;
+import dev.stardust.vm.platform.FileMark;
 import dev.stardust.vm.state.StateCache;
 import java.io.IOException;
 import java.nio.file.Files;

@@ -15,7 +15,6 @@ import dev.stardust.vm.spec.SnapshotOptions;
 import dev.stardust.vm.state.ClusterState;
 import dev.stardust.vm.state.Kind;
 import dev.stardust.vm.state.ResolvedSpec;
-import dev.stardust.vm.state.SaveRestrictions;
 import dev.stardust.vm.state.SnapshotEntry;
 import dev.stardust.vm.state.StateCache;
 import dev.stardust.vm.state.VmEntry;
@@ -105,9 +104,8 @@ public record VmCloner(Supplier<StateCache> stateCache, Supplier<SnapshotCoordin
 
     /** The clones of a container start from a copy of its disks. */
     private static SnapshotOptions options(ClusterState state, String vm) {
-        ResolvedSpec spec = state.vms().get(vm).spec();
-        spec.requireNoDirectories();
-        return new SnapshotOptions(false, SaveRestrictions.savesOnlyDisks(spec), 0);
+        state.vms().get(vm).spec().requireNoDirectories();
+        return SnapshotCoordinator.cloneOptions(state, vm);
     }
 
     public static void requireFree(ClusterState state, String name) {

@@ -95,7 +95,7 @@ public record VmRestorer(
                     .add(Effects.Action.RESTARTS, "{}: its connections break", vm);
             for (VolumeMount volume :
                     restored.apply(state.vms().get(vm)).spec().extras().volumes()) {
-                if (hasDisks && volume.content() != null && !volume.readOnly()) {
+                if (hasDisks && volume.rollsBack()) {
                     effects.add(loss, "the current content of volume(s) {}", volume.name());
                 } else {
                     effects.add(Effects.Action.KEEPS, "volume(s) {}", volume.name());

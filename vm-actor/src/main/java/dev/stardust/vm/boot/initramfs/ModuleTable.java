@@ -24,6 +24,7 @@ record ModuleTable(Map<String, String> files, List<String> lines) {
             "virtio_net",
             "virtio_console",
             "virtio_rng",
+            "virtio_mem",
             "virtio_scsi",
             "sd_mod",
             "sr_mod",

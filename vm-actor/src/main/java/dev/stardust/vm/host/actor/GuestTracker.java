@@ -91,7 +91,8 @@ final class GuestTracker {
                                 status.ready(),
                                 status.health(),
                                 status.started(),
-                                status.problem().isEmpty() ? null : status.problem())));
+                                status.problem().isEmpty() ? null : status.problem(),
+                                status.resumed() ? true : null)));
             }
 
             @Override
@@ -211,7 +212,9 @@ final class GuestTracker {
             }
         } else if (view.in(VmState.PAUSED, VmState.SLEEPING)) {
             views.computeIfPresent(
-                    vm, (name, last) -> new GuestView(false, last.health(), last.started(), last.problem()));
+                    vm,
+                    (name, last) ->
+                            new GuestView(false, last.health(), last.started(), last.problem(), last.resumed()));
         } else if (view.in(VmState.STARTING)) {
             guests.agents().vmStarting(vm);
             commandEnds.remove(vm);

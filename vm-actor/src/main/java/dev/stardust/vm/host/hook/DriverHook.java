@@ -36,11 +36,14 @@ record DriverHook(HostServices host) implements VmHook {
     @Override
     public void expect(VmRecord vm, boolean postCopy) {
         ResolvedSpec spec = vm.spec();
-        if (!postCopy && !MemoryCost.hasOwnWorker(spec, spec.hypervisor())) {
+        boolean fenced = host.policies().permit(vm) != null;
+        if (postCopy || MemoryCost.hasOwnWorker(spec, spec.hypervisor())) {
+            host.requests().spareKind(spec, fenced).ifPresent(host.workers()::expectDedicated);
+        } else {
             host.workers()
                     .preStartShared(
                             spec.hypervisor().has(Capability.CHILD_PROCESS),
-                            host.policies().permit(vm) != null,
+                            fenced,
                             host.workerGroups().apply(spec));
         }
     }

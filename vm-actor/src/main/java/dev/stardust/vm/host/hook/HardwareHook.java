@@ -6,6 +6,7 @@ import dev.stardust.vm.host.service.HostServices;
 import dev.stardust.vm.host.service.VmHook;
 import dev.stardust.vm.host.service.VmHooks;
 import dev.stardust.vm.machine.hotplug.BootHardware;
+import dev.stardust.vm.state.HostEntry;
 import dev.stardust.vm.state.ResolvedSpec;
 import dev.stardust.vm.worker.client.RemoteMachine;
 import java.io.IOException;
@@ -18,7 +19,9 @@ record HardwareHook(HostServices host) implements VmHook {
         ResolvedSpec spec = host.requests()
                 .windows()
                 .assign(BootHardware.assign(vm.spec()), host.boots().sharesKernel(vm.spec()));
-        return vm.withSpec(host.policies().overcommits() ? BootHardware.elastic(spec) : spec);
+        spec = host.policies().overcommits() ? BootHardware.elastic(spec) : spec;
+        // The guest may move to a node of 0.4, which cannot keep it out of the unused region.
+        return vm.withSpec(host.allHaveLevel(HostEntry.SAFE_DEFAULTS_LEVEL) ? BootHardware.readyToGrow(spec) : spec);
     }
 
     @Override

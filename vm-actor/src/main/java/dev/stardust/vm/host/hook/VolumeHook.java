@@ -75,7 +75,8 @@ record VolumeHook(HostServices host) implements VmHook {
     @Override
     public void prepare(Preparation machine) throws IOException {
         for (VolumeMount volume : machine.spec.extras().volumes()) {
-            if (StartSource.of(machine.spec).mountsDisks()) {
+            // The guest of any cached boot has yet to read its volumes.
+            if (StartSource.of(machine.spec).mountsDisks() || machine.spec.isBooted()) {
                 volumes().growth().catchUp(volume);
             }
             machine.disks.add(volumes().disk(volume));
@@ -161,7 +162,7 @@ record VolumeHook(HostServices host) implements VmHook {
     @Override
     public void reset(ResolvedSpec vm) throws IOException {
         for (VolumeMount volume : vm.extras().volumes()) {
-            if (volume.content() != null && !volume.readOnly()) {
+            if (volume.rollsBack()) {
                 host.replicas().ifPresent(replicas -> replicas.forget(volume.name())
                         .toCompletableFuture()
                         .join());

@@ -1,5 +1,7 @@
 package dev.stardust.vm.host.lifecycle;
 
+import dev.stardust.vm.spec.MachineOptions;
+import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.state.ResolvedSpec;
 import dev.stardust.vm.state.SpecChange;
 
@@ -7,7 +9,18 @@ import dev.stardust.vm.state.SpecChange;
 public record SpecRequest(ResolvedSpec spec, boolean freshDisks, boolean forceRestart) {
     /** A guest whose writes will all be discarded needs no graceful shutdown. */
     boolean stopsGracefully(ResolvedSpec now) {
-        return !freshDisks || now.extras().mounts() || (now.extras().persistentMemory() != null && !replacesRegions());
+        MachineOptions extras = now.extras();
+        return !freshDisks
+                || !extras.folders().isEmpty()
+                || extras.usesNfs()
+                || extras.volumes().stream().anyMatch(this::keepsWritesTo)
+                || (extras.persistentMemory() != null && !replacesRegions());
+    }
+
+    private boolean keepsWritesTo(VolumeMount volume) {
+        return !volume.readOnly()
+                && spec.extras().volumes().stream()
+                        .noneMatch(next -> next.name().equals(volume.name()) && next.rollsBack());
     }
 
     /** Returns whether a VM that runs with the spec {@code now} needs no change. */

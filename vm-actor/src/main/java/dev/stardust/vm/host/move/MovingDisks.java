@@ -31,6 +31,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -97,6 +98,29 @@ public final class MovingDisks {
         } catch (IOException e) {
             LOG.debug("{} has no files to keep: {}", disk, e.toString());
         }
+    }
+
+    /**
+     * Chooses the disks whose deduplicated writes a live migration sends as blocks, and returns the chunks that this host
+     * must fetch instead. See {@link OverlayChoice}.
+     */
+    public Map<Integer, DiskChunks> chunksToFetch(ResolvedSpec vm, Map<Integer, DiskChunks> offered)
+            throws IOException {
+        OverlayChoice choice = new OverlayChoice(chunks.tier(), (long) vm.memoryMib() << 20);
+        Map<Integer, DiskChunks> wanted = new TreeMap<>(offered);
+        for (Map.Entry<Integer, DiskChunks> disk : wanted.entrySet()) {
+            if (!hasEarlierContent(DiskName.of(vm, disk.getKey()))) {
+                disk.setValue(choice.choose(disk.getValue()));
+            }
+        }
+        return wanted;
+    }
+
+    /** A kept copy provides chunks without a transfer, and a replica is applied only beside the overlay. */
+    private boolean hasEarlierContent(DiskName disk) {
+        return kept.find(disk).isPresent()
+                || (disk.isVolume()
+                        && stateCache.now().find(Kind.REPLICAS, disk.owner()).isPresent());
     }
 
     /**

@@ -59,8 +59,16 @@ public final class BootSaver implements GuestAgents.BootListener {
             }
             resumed.complete(null);
         }
+        boolean defers = start != null
+                && beforeDisks
+                && !vm.extras().volumes().isEmpty()
+                && boots.saves(vm.name(), start.keys.image());
+        if (defers) {
+            start.defersVolumes = true;
+        }
         return resumed.thenApply(
-                running -> KernelCommandLine.agentOptions(vm, host.requests().firstAddress(vm)));
+                running -> KernelCommandLine.agentOptions(vm, host.requests().firstAddress(vm))
+                        + (defers ? KernelCommandLine.deferringVolumes(vm) : ""));
     }
 
     /** Caches the image boot, if needed, when the root is mounted. Completes when the guest may be set up. */
@@ -73,10 +81,16 @@ public final class BootSaver implements GuestAgents.BootListener {
         if (start == null || !boots.saves(vm, start.keys.image())) {
             return CompletableFuture.completedFuture(null);
         }
+        ResolvedSpec spec = start.record.spec();
+        if (!spec.extras().volumes().isEmpty() && !start.defersVolumes) {
+            // The guest's memory may hold data of its volumes, which other VMs must not get.
+            boots.release(vm, start.keys.image());
+            return CompletableFuture.completedFuture(null);
+        }
         CompletableFuture<Void> resumed = new CompletableFuture<>();
         // A VM has one snapshot at a time.
         start.kernelSaved.whenComplete(
-                (done, failure) -> save(start, start.keys.image(), start.record.spec(), resumed));
+                (done, failure) -> save(start, start.keys.image(), spec.withVolumes(List.of()), resumed));
         return resumed;
     }
 

@@ -72,6 +72,9 @@ public final class CachedBoots {
 
         volatile CompletionStage<Void> kernelSaved = CompletableFuture.completedStage(null);
 
+        /** Whether the guest reads none of its volumes until its image boot is saved. */
+        volatile boolean defersVolumes;
+
         Start(Keys keys) {
             this.keys = keys;
         }
@@ -112,16 +115,20 @@ public final class CachedBoots {
         Keys keys = Keys.NONE;
         if (used && !skips) {
             ResolvedSpec spec = cold.spec();
-            UnaryOperator<String> variant = stateCache.now().allHaveLevel(HostEntry.SAFE_DEFAULTS_LEVEL)
-                    ? UnaryOperator.identity()
-                    : BootKey::withoutOutputPort;
+            boolean upgraded = stateCache.now().allHaveLevel(HostEntry.SAFE_DEFAULTS_LEVEL);
+            UnaryOperator<String> variant = upgraded ? UnaryOperator.identity() : BootKey::withoutOutputPort;
             String kernel =
                     sharesKernel(spec) ? variant.apply(BootKey.ofKernel(spec, hypervisors.machine(spec))) : null;
+            boolean waits = kernel != null && !impossible.contains(kernel);
+            // Only a guest that waits can be told to defer its volumes. A large one runs better on a copy of a kernel
+            // boot.
+            boolean fitsVolumes =
+                    spec.extras().volumes().isEmpty() || (upgraded && waits && spec.memoryMib() <= MAX_SHARING_MIB);
             keys = new Keys(
-                    fresh && BootCache.mayShareBoot(stateCache.now(), cold.name())
+                    fresh && fitsVolumes && BootCache.mayShareBoot(stateCache.now(), cold.name())
                             ? BootKey.of(spec, hypervisors).map(variant).orElse(null)
                             : null,
-                    kernel == null || impossible.contains(kernel) ? null : kernel);
+                    waits ? kernel : null);
         }
         Start start = new Start(keys);
         starts.put(cold.name(), start);

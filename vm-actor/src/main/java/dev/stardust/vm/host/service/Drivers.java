@@ -65,8 +65,9 @@ public final class Drivers implements AutoCloseable {
         return admission().await(DataLayout.isEncrypted(node.data()) ? (long) vm.memoryMib() << 20 : 0);
     }
 
-    /** Frees the memory of the spare guests. */
+    /** Frees the memory of the spare guests and the spare workers. */
     public void dropSpares() {
+        node.workers().dropSpares();
         drivers.forEach(Driver::dropSpares);
     }
 

@@ -66,6 +66,7 @@ public final class HostServices implements SpareMachines.Host {
     final HostDisks disks;
     final VmNetworks networks;
     final SavedMemories memories;
+    private final StateCache stateCache;
     final CachedBoots boots;
     final SpareLinks spareLinks;
     final WorkerMove moves;
@@ -111,6 +112,7 @@ public final class HostServices implements SpareMachines.Host {
         moves = new WorkerMove(data, workers, memories, network, () -> persistent.orElseThrow());
         requests = new MachineRequests(data, chunks, memories, disks, networks, hypervisors, workers, hooks::prepare);
         hibernation = new Hibernation(data, new SleepPorts(network, hypervisors), memories, requests, moves);
+        this.stateCache = stateCache;
         boots = new CachedBoots(stateCache, cachesBoots, hypervisors, requests::mergesPages);
         drivers = new Drivers(this);
     }
@@ -173,6 +175,11 @@ public final class HostServices implements SpareMachines.Host {
 
     public SavedMemories memories() {
         return memories;
+    }
+
+    /** Whether all hosts have that feature level, as far as this node knows. */
+    public boolean allHaveLevel(int level) {
+        return stateCache.now().allHaveLevel(level);
     }
 
     public CachedBoots boots() {

@@ -5,15 +5,14 @@ import dev.stardust.chunk.volume.SharedMaps;
 import dev.stardust.vm.host.VmRecords;
 import dev.stardust.vm.platform.DataLayout;
 import dev.stardust.vm.state.Roots;
+import dev.stardust.vm.worker.client.DirectorySwap;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.NotDirectoryException;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 
 /**
  * Finds the garbage collection roots on this host: the manifests that its VM disks and volumes currently use. The
@@ -60,8 +59,8 @@ public final class LocalRoots {
     }
 
     private static List<Path> list(Path directory) throws IOException {
-        try (Stream<Path> files = Files.list(directory)) {
-            return files.toList();
+        try {
+            return DirectorySwap.files(directory);
         } catch (NoSuchFileException | NotDirectoryException e) {
             return List.of();
         }

@@ -41,7 +41,6 @@ import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -152,7 +151,7 @@ public final class MigrationCache implements AutoCloseable {
                 })
                 .thenCompose(started -> started
                         ? CompletableFuture.completedStage(null)
-                        : copyInWorker(vm, machine).thenAccept(kept -> {})));
+                        : startCopyInWorker(vm, machine).thenAccept(kept -> {})));
     }
 
     /** Completes when no memory of the VM's group is being copied. Never fails. */
@@ -182,12 +181,63 @@ public final class MigrationCache implements AutoCloseable {
     }
 
     private CompletionStage<?> copyInWorker(ResolvedSpec vm, RemoteMachine machine) {
-        Path written = host.directory(vm.name()).resolve("left");
+        return export(vm, machine, false).thenCompose(written -> host.blocking().run(() -> add(written, file(vm), vm)));
+    }
+
+    /** Returns the file to which the worker writes the pages that differ from the VM's base. */
+    private CompletionStage<Path> export(ResolvedSpec vm, RemoteMachine machine, boolean inBackground) {
+        Path folder = host.directory(vm.name()).resolve("left");
         return machine.request(
                         BaseExport.OWN,
-                        Map.of("folder", written.toString()),
-                        Duration.ofMinutes(1).plusSeconds(vm.memoryMib() / SLOW_DISK_MIB_PER_S))
-                .thenCompose(done -> host.blocking().run(() -> add(written.resolve(BaseExport.MEMORY), file(vm), vm)));
+                        Map.of("folder", folder.toString(), BaseExport.IN_BACKGROUND, inBackground),
+                        copyTimeout(vm))
+                .thenApply(done -> folder.resolve(BaseExport.MEMORY));
+    }
+
+    private static Duration copyTimeout(ResolvedSpec vm) {
+        return Duration.ofMinutes(1).plusSeconds(vm.memoryMib() / SLOW_DISK_MIB_PER_S);
+    }
+
+    /** Completes before the worker has written the memory, unless too many copies are running. */
+    private CompletionStage<?> startCopyInWorker(ResolvedSpec vm, RemoteMachine machine) {
+        Path kept = file(vm);
+        Path partial = partial(kept);
+        CompletableFuture<?> done = new CompletableFuture<>();
+        if (copying.size() >= MAX_COPIES || copying.putIfAbsent(partial, done) != null) {
+            return copyInWorker(vm, machine);
+        }
+        CompletionStage<BackgroundExport> started = CompletableFuture.completedStage(machine)
+                .thenCompose(departing -> export(vm, departing, true))
+                .thenCompose(written -> host.blocking().get(() -> BackgroundExport.take(written, partial)));
+        started.thenAcceptAsync(
+                        export -> addWhenWritten(export, kept, vm),
+                        Background.shared().executor("cache-" + vm.name()))
+                .whenComplete((added, failure) -> {
+                    copying.remove(partial);
+                    done.complete(null);
+                });
+        return started;
+    }
+
+    private void addWhenWritten(BackgroundExport export, Path kept, ResolvedSpec vm) {
+        try (export) {
+            if (export.await(copyTimeout(vm), () -> isWanted(kept))) {
+                addIfWanted(kept, vm);
+            }
+        } catch (IOException | RuntimeException e) {
+            logNotCached(vm, e);
+        }
+    }
+
+    /** Deleting the temporary file cancels a copy, and so frees the memory. */
+    private boolean isWanted(Path kept) {
+        return !cleaner.isShutdown() && Files.exists(partial(kept));
+    }
+
+    private synchronized void addIfWanted(Path kept, ResolvedSpec vm) throws IOException {
+        if (isWanted(kept)) {
+            add(partial(kept), kept, vm);
+        }
     }
 
     private static Path partial(Path file) {
@@ -223,18 +273,11 @@ public final class MigrationCache implements AutoCloseable {
         return true;
     }
 
-    /** Deleting the temporary file cancels the copy, and so frees the memory. */
     private void copy(DepartedRam ram, Path kept, ResolvedSpec vm) {
-        Path partial = partial(kept);
-        BooleanSupplier wanted = () -> !cleaner.isShutdown() && Files.exists(partial);
         try (ram;
-                NativeFile target = NativeFile.openWrite(partial)) {
-            ram.copyTo(target, wanted);
-            synchronized (this) {
-                if (wanted.getAsBoolean()) {
-                    add(partial, kept, vm);
-                }
-            }
+                NativeFile target = NativeFile.openWrite(partial(kept))) {
+            ram.copyTo(target, () -> isWanted(kept));
+            addIfWanted(kept, vm);
         } catch (IOException | RuntimeException e) {
             logNotCached(vm, e);
         }

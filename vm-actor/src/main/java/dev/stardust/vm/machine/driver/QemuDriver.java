@@ -42,6 +42,7 @@ public final class QemuDriver extends HypervisorDriver {
                 && !source.mountsDisks()
                 && node.hypervisors().emulates(spec)
                 && !spec.strict()
+                && spec.extras().volumes().isEmpty()
                 && !node.requests().mergesPages() // A spare may be mergeable although this VM must not be.
                 && spec.hostPorts().isEmpty()
                 && spec.clusterInterface().isEmpty()

@@ -52,6 +52,22 @@ public final class BootHardware {
                 : spec.withHardware(hardware.withElasticBalloon());
     }
 
+    /**
+     * Adds the virtio-mem device to a VM that boots, because attaching it would take most of the first growth's time. The
+     * device is left out if a virtiofsd could write to its region for the guest, or if other NUMA nodes open the regions.
+     */
+    public static ResolvedSpec readyToGrow(ResolvedSpec spec) {
+        Hardware hardware = spec.extras().hardware();
+        return hardware == null
+                        || !StartSource.of(spec).isColdBoot()
+                        || !spec.extras().folders().isEmpty()
+                        || hardware.layout().sockets() > 1
+                        || hardware.layout().headroomMib() == 0
+                        || hardware.layout().slots().size() == MachineLayout.SLOTS
+                ? spec
+                : spec.withHardware(hardware.withLayout(hardware.layout().withDevice(MachineLayout.memoryDevice(0))));
+    }
+
     static boolean isPossible(ResolvedSpec spec) {
         return spec.linux() != null
                 && HostSystem.IS_LINUX

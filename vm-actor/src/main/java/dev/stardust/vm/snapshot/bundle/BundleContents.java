@@ -10,6 +10,7 @@ import dev.stardust.chunk.store.ChunkMissingException;
 import dev.stardust.chunk.store.ChunkSink;
 import dev.stardust.chunk.store.ChunkSource;
 import dev.stardust.chunk.store.ChunkTier;
+import dev.stardust.cluster.background.Background;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -18,7 +19,14 @@ import java.util.Collection;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.Map;
+import java.util.Queue;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.atomic.LongAdder;
+import java.util.function.IntConsumer;
+import java.util.stream.Stream;
 
 /**
  * The contents of an opened bundle: the VM's description and random access to its chunks. Each chunk is verified when
@@ -26,6 +34,8 @@ import java.util.Set;
  */
 public final class BundleContents implements ChunkSource {
     private static final int MOST_JSON = 1 << 20;
+
+    private static final int THREADS = Math.min(8, Runtime.getRuntime().availableProcessors());
 
     private final BundleFile file;
     private final BundleKey key;
@@ -101,6 +111,28 @@ public final class BundleContents implements ChunkSource {
 
     @Override
     public byte[] fetch(ChunkId id) throws IOException {
+        try {
+            return ChunkCodec.decode(stored(id));
+        } catch (CorruptChunkException e) {
+            throw damaged(id, e);
+        }
+    }
+
+    /** Copies one chunk without compressing it again. */
+    void copy(ChunkId id, ChunkSink sink) throws IOException {
+        try {
+            sink.putVerified(stored(id));
+        } catch (CorruptChunkException e) {
+            throw damaged(id, e);
+        }
+    }
+
+    private BundleException damaged(ChunkId id, CorruptChunkException cause) {
+        return new BundleException(BundleFormat.damaged(file, "chunk " + id).getMessage(), cause);
+    }
+
+    /** Returns a chunk as the bundle's author wrote it. Its content has not been compared with its id yet. */
+    private StoredChunk stored(ChunkId id) throws IOException {
         Integer number = numbers.get(id);
         if (number == null) {
             throw new ChunkMissingException(id);
@@ -113,11 +145,7 @@ public final class BundleContents implements ChunkSource {
             throw BundleFormat.damaged(file, "chunk " + id);
         }
         int length = rawLength(number);
-        try {
-            return ChunkCodec.decode(new StoredChunk(id, length, plain.length < length, ByteBuffer.wrap(plain)));
-        } catch (CorruptChunkException e) {
-            throw new BundleException(BundleFormat.damaged(file, "chunk " + id).getMessage(), e);
-        }
+        return new StoredChunk(id, length, plain.length < length, ByteBuffer.wrap(plain));
     }
 
     /** Copies all of the VM's chunks to {@code sink}. */
@@ -127,7 +155,7 @@ public final class BundleContents implements ChunkSource {
 
     /** Copies the chunks of {@code wanted}, which may be a part of the packed VM, such as its disks only. */
     public void copy(PackedVm wanted, ChunkSink sink, Progress progress) throws IOException {
-        copy(needed(wanted), this, sink, progress);
+        copy(needed(wanted), sink, progress);
     }
 
     /**
@@ -141,19 +169,68 @@ public final class BundleContents implements ChunkSource {
                 missing.add(id);
             }
         }
-        copy(missing, this, tier, progress);
+        copy(missing, tier, progress);
     }
 
-    void copy(Set<ChunkId> needed, ChunkSource from, ChunkSink sink, Progress progress) throws IOException {
-        long total = rawBytes(needed);
-        long done = 0;
-        for (ChunkId id : needed) {
-            byte[] raw = from.fetch(id);
-            sink.put(id, ByteBuffer.wrap(raw));
-            done += raw.length;
-            progress.bytes(done, total);
-        }
+    private void copy(Set<ChunkId> ids, ChunkSink sink, Progress progress) throws IOException {
+        forEach(ids, id -> copy(id, sink), progress);
         sink.sync();
+    }
+
+    interface Step {
+        void run(ChunkId id) throws IOException;
+    }
+
+    /**
+     * Runs a step for each chunk, roughly in order and on several threads. After a failure, it throws once no step runs
+     * any more.
+     */
+    void forEach(Set<ChunkId> ids, Step step, Progress progress) throws IOException {
+        long total = rawBytes(ids);
+        Queue<ChunkId> left = new ConcurrentLinkedQueue<>(ids);
+        LongAdder done = new LongAdder();
+        // The requests to a web server grow only while the reads are sequential.
+        int helperCount = BundleFile.isOnWeb(file.toString()) ? 0 : THREADS - 1;
+        CompletableFuture<Void> helpers = CompletableFuture.allOf(Stream.generate(() -> CompletableFuture.runAsync(
+                        () -> help(left, step, done), Background.shared().executor("bundle-copy")))
+                .limit(helperCount)
+                .toArray(CompletableFuture[]::new));
+        try {
+            drain(left, step, bytes -> {
+                done.add(bytes);
+                progress.bytes(done.sum(), total);
+            });
+        } finally {
+            helpers.exceptionally(reportedBelow -> null).join();
+        }
+        try {
+            helpers.join();
+        } catch (CompletionException e) {
+            if (e.getCause() instanceof IOException failure) {
+                throw failure;
+            }
+            throw e.getCause() instanceof RuntimeException failure ? failure : e;
+        }
+        progress.bytes(total, total);
+    }
+
+    private void help(Queue<ChunkId> left, Step step, LongAdder done) {
+        try {
+            drain(left, step, done::add);
+        } catch (IOException e) {
+            throw new CompletionException(e);
+        }
+    }
+
+    private void drain(Queue<ChunkId> left, Step step, IntConsumer onBytes) throws IOException {
+        try {
+            for (ChunkId id = left.poll(); id != null; id = left.poll()) {
+                step.run(id);
+                onBytes.accept(rawLength(numbers.get(id)));
+            }
+        } finally {
+            left.clear(); // A failure stops the other threads.
+        }
     }
 
     /** Reads and verifies all of the VM's chunks. */
@@ -171,7 +248,7 @@ public final class BundleContents implements ChunkSource {
                 progress);
     }
 
-    long rawBytes(Collection<ChunkId> ids) {
+    private long rawBytes(Collection<ChunkId> ids) {
         return ids.stream().mapToLong(id -> rawLength(numbers.get(id))).sum();
     }
 

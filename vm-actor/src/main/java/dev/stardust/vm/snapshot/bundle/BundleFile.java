@@ -1,5 +1,6 @@
 package dev.stardust.vm.snapshot.bundle;
 
+import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.http.HttpAccess;
 import dev.stardust.vm.snapshot.bundle.BundleFormat.Footer;
@@ -7,6 +8,7 @@ import dev.stardust.vm.snapshot.bundle.BundleFormat.Header;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.channels.FileChannel;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Base64;
@@ -134,6 +136,18 @@ public final class BundleFile implements AutoCloseable {
     /** Returns the root hash in hex, which identifies the bundle's entire content. */
     public String root() {
         return footer.root().hex();
+    }
+
+    /**
+     * Returns a text that identifies this copy of the bundle, and changes when the copy is written to or replaced. The
+     * root hash alone does not: another file may have the same index, but damaged chunks or none of them.
+     *
+     * @return empty if a web server gives no way to notice a change
+     */
+    public Optional<String> identity() throws IOException {
+        return in.version()
+                .map(version -> Blake3.hash((root() + " " + in + " " + version).getBytes(StandardCharsets.UTF_8))
+                        .hex());
     }
 
     /** Whether the bundle needs a password. */

@@ -7,8 +7,8 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
 /**
- * Imports the chunks of bundles into the cluster. It remembers which bundles were fully read, so that running one again
- * copies only missing chunks. Thread-safe.
+ * Imports the chunks of bundles into the cluster. It remembers which files were fully read, so that running an unchanged
+ * file again copies only missing chunks. Thread-safe.
  */
 public final class BundleIntake {
     private static final int MOST = 1_000;
@@ -20,7 +20,7 @@ public final class BundleIntake {
     /**
      * Copies a VM's chunks into the cluster.
      *
-     * @param identity the bundle's root hash, and also its location if its signer is not trusted
+     * @param identity the {@link BundleFile#identity} from before any chunk was read
      */
     public void take(String identity, BundleContents contents, PackedVm vm, ChunkTier tier, Progress progress)
             throws IOException {

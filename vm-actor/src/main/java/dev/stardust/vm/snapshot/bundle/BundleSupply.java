@@ -4,7 +4,6 @@ import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.ring.Supply;
-import dev.stardust.chunk.store.ChunkSource;
 import dev.stardust.chunk.store.ChunkTier;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
@@ -65,11 +64,9 @@ public final class BundleSupply implements Supply, AutoCloseable {
         }
     }
 
-    private byte[] read(ChunkId id) throws IOException {
-        byte[] raw = contents.fetch(id);
-        node.store().put(id, ByteBuffer.wrap(raw));
+    private void read(ChunkId id) throws IOException {
+        contents.copy(id, node.store());
         unread.remove(id);
-        return raw;
     }
 
     /**
@@ -79,16 +76,27 @@ public final class BundleSupply implements Supply, AutoCloseable {
      */
     public void finish(Progress progress, BooleanSupplier vain) throws IOException {
         ChunkTier ring = node.tier();
-        ChunkSource next = id -> {
-            if (failure != null) {
-                throw failure;
-            }
-            if (vain.getAsBoolean()) {
-                throw new CancellationException();
-            }
-            return unread.contains(id) ? read(id) : ring.fetch(id);
-        };
-        contents.copy(needed, next, ring, progress);
+        contents.forEach(
+                needed,
+                id -> {
+                    if (failure != null) {
+                        throw failure;
+                    }
+                    if (vain.getAsBoolean()) {
+                        throw new CancellationException();
+                    }
+                    if (unread.contains(id)) {
+                        contents.copy(id, ring);
+                        if (!node.store().has(id)) {
+                            read(id); // The ring stores a chunk only on its owners.
+                        }
+                        unread.remove(id);
+                    } else {
+                        ring.put(id, ByteBuffer.wrap(ring.fetch(id)));
+                    }
+                },
+                progress);
+        ring.sync();
     }
 
     @Override

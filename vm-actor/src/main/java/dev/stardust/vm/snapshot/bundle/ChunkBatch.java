@@ -4,7 +4,6 @@ import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkId;
 import dev.stardust.chunk.chunk.CorruptChunkException;
 import dev.stardust.chunk.store.ChunkSource;
-import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -43,13 +42,14 @@ public final class ChunkBatch {
 
     /** Builds the response. */
     public static byte[] answer(List<ChunkId> ids, ChunkSource source) throws IOException {
-        ByteArrayOutputStream out = new ByteArrayOutputStream();
+        List<byte[]> chunks = new ArrayList<>();
         for (ChunkId id : ids) {
-            byte[] chunk = source.fetch(id);
-            out.writeBytes(ByteBuffer.allocate(4).putInt(chunk.length).array());
-            out.writeBytes(chunk);
+            chunks.add(source.fetch(id));
         }
-        return out.toByteArray();
+        ByteBuffer response = ByteBuffer.allocate(
+                chunks.stream().mapToInt(chunk -> Integer.BYTES + chunk.length).sum());
+        chunks.forEach(chunk -> response.putInt(chunk.length).put(chunk));
+        return response.array();
     }
 
     /** Fetches chunks and verifies each against its id. */

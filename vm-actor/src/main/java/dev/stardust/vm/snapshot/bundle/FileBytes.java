@@ -1,10 +1,12 @@
 package dev.stardust.vm.snapshot.bundle;
 
+import dev.stardust.vm.platform.FileMark;
 import java.io.EOFException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.file.Path;
+import java.util.Optional;
 
 /** Reads a bundle from a local file. */
 record FileBytes(Path path, FileChannel in) implements BundleBytes {
@@ -13,6 +15,11 @@ record FileBytes(Path path, FileChannel in) implements BundleBytes {
     @Override
     public long size() throws IOException {
         return in.size();
+    }
+
+    @Override
+    public Optional<String> version() throws IOException {
+        return Optional.of(FileMark.of(path));
     }
 
     @Override

@@ -15,7 +15,11 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * Reads a bundle from a web server with HTTP range requests (RFC 9110, section 14). The ranges grow during sequential
@@ -34,6 +38,9 @@ final class WebBytes implements BundleBytes {
 
     /** Recently fetched ranges, newest first, so that several sequential readers can interleave. Guarded by itself. */
     private final Deque<Window> windows = new ArrayDeque<>();
+
+    /** The validators of the first response. Null until that response, and empty if it has none. */
+    private volatile String validators;
 
     private record Window(long at, ByteBuffer bytes) {
         long end() {
@@ -65,6 +72,11 @@ final class WebBytes implements BundleBytes {
     @Override
     public long size() {
         return reader.size();
+    }
+
+    @Override
+    public Optional<String> version() {
+        return Optional.of(validators).filter(text -> !text.isEmpty());
     }
 
     @Override
@@ -139,6 +151,12 @@ final class WebBytes implements BundleBytes {
             requirePart(response.status());
             if (reader.size() < 0) {
                 throw unsuitable("returned the wrong byte range");
+            }
+            if (validators == null) {
+                validators = Stream.of("ETag", "Last-Modified")
+                        .map(response.connection()::getHeaderField)
+                        .filter(Objects::nonNull)
+                        .collect(Collectors.joining(" "));
             }
             return response.bytes(most, received -> {
                 if (System.nanoTime() - beganNs > LONGEST_READ_NS) {

@@ -21,7 +21,7 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * Replaces a VM's directory with another directory that then has the same files. Landlock rules follow a directory
+ * Replaces the directory of a VM or volume with another directory that then has the same files. Landlock rules follow a directory
  * rather than its name, so this gives a running worker access to the VM, or ends that access. No machine may use the
  * directory meanwhile.
  */
@@ -81,7 +81,7 @@ public final class DirectorySwap {
 
     /** A start creates all other files again. */
     private static boolean holdsGuestData(Path name) {
-        return name.toString().contains(".delta") || name.toString().startsWith(CreateMachine.WOKEN_MEMORY);
+        return name.toString().contains("delta") || name.toString().startsWith(CreateMachine.WOKEN_MEMORY);
     }
 
     private static Optional<Object> link(Path link, Path file) throws IOException {
@@ -117,6 +117,17 @@ public final class DirectorySwap {
                     .fileKey());
         } catch (NoSuchFileException deleted) {
             return Optional.empty();
+        }
+    }
+
+    /** Returns the files in the directory of a VM or volume. A plain listing misses files if a swap happens meanwhile. */
+    public static List<Path> files(Path directory) throws IOException {
+        while (true) {
+            Optional<Object> before = identity(directory);
+            List<Path> names = names(directory);
+            if (before.equals(identity(directory))) {
+                return names.stream().map(directory::resolve).toList();
+            }
         }
     }
 

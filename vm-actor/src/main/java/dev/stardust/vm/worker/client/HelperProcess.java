@@ -33,9 +33,7 @@ public final class HelperProcess {
         if (settings.confined()) {
             command.add("-D" + Protocol.CONFINED + "=all");
         }
-        settings.javaOptions().stream()
-                .filter(option -> !option.startsWith(WorkerFiles.WRITES_ARCHIVE))
-                .forEach(command::add);
+        command.addAll(settings.optionsWithoutRecording());
         command.addAll(List.of("-cp", settings.classPath()));
         command.addAll(arguments);
         ProcessBuilder builder =

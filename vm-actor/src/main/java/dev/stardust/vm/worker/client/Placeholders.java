@@ -8,10 +8,13 @@ import java.nio.file.LinkOption;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.locks.ReadWriteLock;
 import java.util.concurrent.locks.ReentrantReadWriteLock;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -22,13 +25,19 @@ import org.slf4j.LoggerFactory;
  * as long as the worker has that VM.
  *
  * <p>A placeholder is named after its inode. While it serves a VM, the VM's former directory has that name, so the
- * directories are the only state. Thread-safe; methods block.
+ * directories are the only state.
+ *
+ * <p>A spare worker has placeholders for one VM and its volumes, and keeps them until it exits. Thread-safe; methods
+ * block.
  */
 final class Placeholders {
     private static final Logger LOG = LoggerFactory.getLogger(Placeholders.class);
 
     /** Each VM that moves to a dedicated worker while it runs uses up a placeholder. */
     private static final int EXTRA = 10;
+
+    /** The most volumes of a VM in a spare worker. */
+    static final int SPARE_VOLUMES = 8;
 
     private static final int VM_LOCKS = 256;
 
@@ -53,6 +62,61 @@ final class Placeholders {
             all.add(Files.move(created, directory.resolve(inode(created))));
         }
         return all;
+    }
+
+    /** The placeholders of a spare worker. */
+    record OfSpare(Path directory) {
+        Path vm() {
+            return directory.resolve("vm");
+        }
+
+        List<Path> writable() {
+            return volumes("writable-");
+        }
+
+        List<Path> readOnly() {
+            return volumes("read-only-");
+        }
+
+        private List<Path> volumes(String prefix) {
+            return IntStream.range(0, SPARE_VOLUMES)
+                    .mapToObj(i -> directory.resolve(prefix + i))
+                    .toList();
+        }
+    }
+
+    /** Creates and returns the placeholders of a spare worker. */
+    OfSpare createForSpare(String worker) throws IOException {
+        OfSpare spare = new OfSpare(root.resolve(worker));
+        for (List<Path> paths : List.of(List.of(spare.vm()), spare.writable(), spare.readOnly())) {
+            for (Path path : paths) {
+                Files.createDirectories(path);
+            }
+        }
+        return spare;
+    }
+
+    /**
+     * Gives a spare worker access to a VM's directory and volumes, and deletes its other placeholders. No machine may
+     * use these directories. Does nothing if the worker has no sandbox.
+     *
+     * @param volumes whether each volume's directory is writable
+     */
+    void grantToSpare(String worker, String vm, Map<String, Boolean> volumes) throws IOException {
+        OfSpare spare = new OfSpare(root.resolve(worker));
+        Path directory = vms.resolve(vm);
+        exclusively(directory, () -> {
+            if (!Files.isDirectory(spare.directory())) {
+                return;
+            }
+            Iterator<Path> writable = spare.writable().iterator();
+            Iterator<Path> readOnly = spare.readOnly().iterator();
+            for (Map.Entry<String, Boolean> volume : volumes.entrySet()) {
+                DirectorySwap.swap((volume.getValue() ? writable : readOnly).next(), Path.of(volume.getKey()));
+            }
+            DirectorySwap.swap(spare.vm(), Files.createDirectories(directory));
+            FileTree.delete(spare.directory());
+        });
     }
 
     /** Gives a worker access to the directory of a VM that is not running. Does nothing if the worker has no sandbox. */

@@ -90,6 +90,9 @@ final class SlotObserver implements WorkerHandle.Observer {
             case Protocol.MACHINE_EVENT -> {
                 MachineInfo info = WorkerCodec.fromTree(body, MachineInfo.class);
                 slot.machines.replace(info.vm(), info);
+                if (info.phase() == Phase.RUNNING) {
+                    slot.running.complete(null);
+                }
                 // The reply already confirms a requested destroy. An extra event could be attributed to the VM's
                 // next machine.
                 if (workers.speaksFor(worker.id(), info.vm()) && info.cause() != EndCause.DESTROYED) {

@@ -4,17 +4,21 @@ import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.vm.platform.DataLayout;
+import dev.stardust.vm.spec.driver.Capability;
 import dev.stardust.vm.worker.protocol.CreateMachine;
-import dev.stardust.vm.worker.protocol.SpareDirectory;
 import dev.stardust.vm.worker.protocol.WorkerException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Collections;
 import java.util.Comparator;
+import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -26,15 +30,14 @@ import org.slf4j.LoggerFactory;
 final class WorkerChoice {
     private static final Logger LOG = LoggerFactory.getLogger(Workers.class);
 
-    /** Delays pre-starting a worker, so that it does not compete with a guest that has just started. */
-    private static final Duration SPARE_DELAY = Duration.ofMillis(1_500);
-
-    private static final Duration SPARE_LIFE = Duration.ofMinutes(10);
+    /** How long the idle shared worker of a group stays. */
+    private static final Duration GROUP_LIFE = Duration.ofMinutes(10);
 
     private final Workers workers;
     private final WorkerSettings settings;
     private final Lane loop;
     private final Placeholders placeholders;
+    final SpareWorkers spares;
 
     /** A swap may wait for the disk, which must not delay the fence. */
     private final Lane swaps = Background.shared().lane("vm-directories", Lane.UNLIMITED);
@@ -44,15 +47,17 @@ final class WorkerChoice {
         this.settings = settings;
         this.loop = loop;
         placeholders = new Placeholders(settings.workersDir().getParent());
+        spares = new SpareWorkers(new SpareProcesses(workers), (delay, task) -> loop.after(delay.toMillis(), task));
     }
 
     /** Completes with a worker that expects the VM and may open its directory. */
     CompletableFuture<WorkerSlot> assign(CreateMachine vm, boolean strict, String group, boolean fenced) {
-        WorkerUse use = fenced ? WorkerUse.of(vm, strict).withFence() : WorkerUse.of(vm, strict);
         if (strict) {
             // A shared worker still has the directory if the node or an earlier dedicated worker was killed.
-            return release(vm.vm(), null).thenApplyAsync(released -> assignDedicated(use), loop);
+            return release(vm.vm(), null)
+                    .thenComposeAsync(released -> assignDedicated(WorkerUse.dedicated(vm, fenced, false)), loop);
         }
+        WorkerUse use = WorkerUse.shared(vm.hypervisor().has(Capability.CHILD_PROCESS), fenced);
         WorkerSlot slot = sharedSlot(use, group);
         join(slot, group);
         slot.creating.add(vm.vm());
@@ -109,46 +114,68 @@ final class WorkerChoice {
                 swaps);
     }
 
-    private WorkerSlot assignDedicated(WorkerUse use) {
-        WorkerSlot slot = dedicatedSlot(use);
+    private CompletableFuture<WorkerSlot> assignDedicated(WorkerUse use) {
+        if (!use.takesSpare() || !workers.startsProcesses()) {
+            return spawnDedicated(use);
+        }
+        SpareKind kind = SpareKind.of(use.only(), use.fenced());
+        // A swap would end the access of the other VMs that read a volume.
+        Optional<WorkerSlot> spare = volumeUsers(use).findAny().isEmpty() ? spares.take(kind) : Optional.empty();
+        return spare.map(slot -> assignSpare(slot, use))
+                .orElseGet(() -> spawnDedicated(use))
+                .thenApplyAsync(
+                        slot -> {
+                            spares.replaceAfter(slot, kind);
+                            return slot;
+                        },
+                        loop);
+    }
+
+    private CompletableFuture<WorkerSlot> assignSpare(WorkerSlot spare, WorkerUse use) {
+        String vm = use.only().vm();
+        Map<String, Boolean> volumes = WorkerAccess.of(use.only()).volumes();
+        spare.waitsForVm = false;
+        spare.creating.add(vm);
+        spare.volumes = volumes.keySet();
+        CompletableFuture<Void> swapped = swap(() -> {
+            WorkerAccess.record(spare.handle.directory(), use);
+            placeholders.grantToSpare(spare.handle.id(), vm, volumes);
+        });
+        spare.granted = swapped.exceptionally(failure -> null);
+        return swapped.thenCompose(granted -> spare.ready)
+                .thenApply(ready -> spare)
+                .exceptionallyComposeAsync(
+                        failure -> {
+                            LOG.info("cannot use a spare worker for VM {}: {}", vm, Causes.text(failure));
+                            // The cause may last, such as volumes on another file system.
+                            spares.drop();
+                            // It may have some of the directories, so it must be gone before the VM gets a new worker.
+                            spare.creating.remove(vm);
+                            CompletableFuture<Void> gone =
+                                    spare.gone.isDone() ? spare.gone : workers.shutDownWorker(spare, true);
+                            return gone.thenComposeAsync(exited -> spawnDedicated(use), loop);
+                        },
+                        loop);
+    }
+
+    /** Starts a new worker that expects the VM. Its rules must name the directories that the VM's volumes have after any swap. */
+    CompletableFuture<WorkerSlot> spawnDedicated(WorkerUse use) {
+        Optional<WorkerSlot> swapping =
+                volumeUsers(use).filter(slot -> !slot.granted.isDone()).findAny();
+        if (swapping.isPresent()) {
+            return swapping.get().granted.thenComposeAsync(swapped -> spawnDedicated(use), loop);
+        }
+        WorkerSlot slot = workers.spawn(use);
         slot.creating.add(use.only().vm());
-        if (use.takesSpare()) {
-            // One start from saved memory is often followed by more.
-            loop.after(SPARE_DELAY.toMillis(), () -> preStart(use, ""));
-        }
-        return slot;
+        slot.volumes = WorkerAccess.of(use.only()).volumes().keySet();
+        return CompletableFuture.completedFuture(slot);
     }
 
-    private WorkerSlot dedicatedSlot(WorkerUse use) {
-        WorkerSlot spare = use.takesSpare() ? spareFor(use).orElse(null) : null;
-        if (spare != null) {
-            spare.spareFor = null;
-            if (swapIn(SpareDirectory.of(spare.handle.directory()), use.only())) {
-                return spare;
-            }
-            Workers.logFailure(workers.shutDownWorker(spare, true));
-        }
-        return workers.spawn(use);
-    }
-
-    /** Returns whether the pre-started worker can open the VM's directory now. One without a sandbox has no placeholder. */
-    private static boolean swapIn(Path placeholder, CreateMachine vm) {
-        try {
-            if (Files.exists(placeholder)) {
-                DirectorySwap.swap(placeholder, vm.directory());
-                Files.delete(placeholder);
-            }
-            return true;
-        } catch (IOException e) {
-            LOG.info("cannot use a pre-started worker for VM {}, starting a new one: {}", vm.vm(), e.toString());
-            return false;
-        }
-    }
-
-    private Optional<WorkerSlot> spareFor(WorkerUse use) {
+    /** Returns the workers whose VMs have one of this VM's volumes. */
+    private Stream<WorkerSlot> volumeUsers(WorkerUse use) {
+        Set<String> volumes = WorkerAccess.of(use.only()).volumes().keySet();
         return workers.slots.values().stream()
-                .filter(slot -> slot.spareFor != null && !slot.ending && slot.spareFor.isLike(use))
-                .findAny();
+                .filter(slot -> slot.load() > 0 && !Collections.disjoint(slot.volumes, volumes));
     }
 
     private WorkerSlot sharedSlot(WorkerUse use, String group) {
@@ -190,16 +217,10 @@ final class WorkerChoice {
         return worker.resolveSibling(worker.getFileName() + ".group");
     }
 
-    /** Starts a worker for an expected VM, unless one is ready for it. */
+    /** Starts a shared worker for an expected VM, unless one has capacity. */
     void preStart(WorkerUse use, String group) {
         try {
-            if (use.only() == null) {
-                sharedSlot(use, group);
-            } else if (!workers.closing && spareFor(use).isEmpty()) {
-                WorkerSlot slot = workers.spawn(new WorkerUse(use.only(), use.qemu(), true));
-                slot.spareFor = use;
-                loop.after(SPARE_LIFE.toMillis(), () -> shutDownIfIdle(slot));
-            }
+            sharedSlot(use, group);
         } catch (WorkerException e) {
             LOG.warn("cannot pre-start a worker for the next VM: {}", e.getMessage());
         }
@@ -219,7 +240,7 @@ final class WorkerChoice {
             if (slot.expiry != null) {
                 slot.expiry.cancel();
             }
-            slot.expiry = loop.after(SPARE_LIFE.toMillis(), () -> {
+            slot.expiry = loop.after(GROUP_LIFE.toMillis(), () -> {
                 slot.retired |= slot.load() == 0;
                 shutDownIfIdle(slot);
             });
@@ -231,6 +252,7 @@ final class WorkerChoice {
         for (WorkerSlot slot : workers.slots.values()) {
             Path file = groupFile(slot.handle.directory());
             slot.group = Files.exists(file) ? Files.readString(file) : "";
+            slot.volumes = recordedVolumes(slot);
             try {
                 placeholders.clear(slot.handle.id());
             } catch (IOException e) {
@@ -242,6 +264,17 @@ final class WorkerChoice {
             }
         }
         placeholders.keepOnly(workers.slots.keySet());
+    }
+
+    private static Set<String> recordedVolumes(WorkerSlot slot) {
+        try {
+            return WorkerAccess.volumesOf(slot.handle.directory()).stream()
+                    .map(Path::toString)
+                    .collect(Collectors.toSet());
+        } catch (IOException e) {
+            LOG.warn("cannot read which volumes worker {} has: {}", slot.handle.id(), e.getMessage());
+            return Set.of();
+        }
     }
 
     /** Deletes what the node keeps beside the directory of a worker that has exited. */

@@ -9,7 +9,6 @@ import dev.stardust.vm.worker.protocol.CreateMachine;
 import dev.stardust.vm.worker.protocol.DiskFiles;
 import dev.stardust.vm.worker.protocol.LazyRam;
 import dev.stardust.vm.worker.protocol.SandboxFiles;
-import dev.stardust.vm.worker.protocol.SpareDirectory;
 import dev.stardust.vm.worker.qemu.QemuFiles;
 import java.io.File;
 import java.io.IOException;
@@ -21,7 +20,7 @@ import java.util.stream.Stream;
 /**
  * Builds the Landlock file access rules for workers. A worker may read the JVM's files and the node's chunks, bases and
  * layer files. It may write to its own directory, the Aeron directory and the directories of its VMs. A worker that
- * starts before its VMs are known gets {@link Placeholders} or a {@link SpareDirectory} for them.
+ * starts before its VMs are known gets {@link Placeholders} for them.
  */
 final class WorkerFiles {
     private static final String USES_ARCHIVE = "-XX:SharedArchiveFile=";
@@ -36,7 +35,7 @@ final class WorkerFiles {
      */
     static Landlock of(WorkerSettings settings, Path directory, WorkerUse use) throws IOException {
         CreateMachine only = use.only();
-        Landlock files = ofJvm(settings);
+        Landlock files = ofSystem(settings, use);
         Path data = settings.workersDir().getParent();
         Path vms = DataLayout.vms(data);
         if (Files.exists(SandboxFiles.TUN)) {
@@ -61,21 +60,20 @@ final class WorkerFiles {
                     .write(made(DataLayout.run(ram)))
                     .write(DataLayout.workerRam(directory));
         }
-        if (use.qemu()) {
-            QemuFiles.add(files);
-            if (only == null || use.spare()) {
+        String worker = directory.getFileName().toString();
+        if (use.spare() != null) {
+            addSpare(files, new Placeholders(data).createForSpare(worker), use.spare());
+        } else if (only == null) {
+            new Placeholders(data).create(worker, settings.capacity(use.qemu())).forEach(files::write);
+            if (use.qemu()) {
                 // Each QEMU is separately restricted to its own VM's ports.
                 files.connect().listenAnywhere();
-            } else {
+            }
+        } else {
+            if (use.qemu()) {
                 SandboxFiles.addNetworks(files, only);
             }
-        }
-        if (only == null) {
-            new Placeholders(data)
-                    .create(directory.getFileName().toString(), settings.capacity(use.qemu()))
-                    .forEach(files::write);
-        } else {
-            files.write(made(use.spare() ? SpareDirectory.of(directory) : vms.resolve(only.vm())));
+            files.write(made(vms.resolve(only.vm())));
             addVolumes(files, vms.resolve(only.vm()), only.disks());
             if (only.persistent() != null) {
                 files.write(made(Path.of(only.persistent().directory())));
@@ -84,7 +82,9 @@ final class WorkerFiles {
                 files.device(LazyRam.DEVICE);
             }
         }
-        if (only == null || only.qemu() == null || only.qemu() == Accelerator.KVM) {
+        Accelerator qemu =
+                only != null ? only.qemu() : use.isShared() ? null : use.spare().qemu();
+        if (qemu == null || qemu == Accelerator.KVM) {
             files.device(SandboxFiles.KVM);
         }
         return files.read(made(DataLayout.segments(data)))
@@ -94,6 +94,26 @@ final class WorkerFiles {
                 // Allow the parent of the aeron directory, because a restarted node recreates that directory.
                 .write(made(DataLayout.run(data)))
                 .write(directory);
+    }
+
+    /** Returns the rules for the programs and system files that a worker needs. */
+    static Landlock ofSystem(WorkerSettings settings, WorkerUse use) throws IOException {
+        Landlock files = ofJvm(settings);
+        if (use.qemu()) {
+            QemuFiles.add(files);
+        }
+        return files;
+    }
+
+    /** Allows what any VM of the kind may need. The worker drops lazy loading if its VM does not need it. */
+    private static void addSpare(Landlock files, Placeholders.OfSpare placeholders, SpareKind kind) {
+        files.write(placeholders.vm()).device(LazyRam.DEVICE);
+        placeholders.writable().forEach(files::write);
+        placeholders.readOnly().forEach(files::read);
+        if (kind.userNetwork()) {
+            files.connect();
+        }
+        kind.ports().forEach(files::listen);
     }
 
     /** Returns the rules that a worker's JVM needs to start. */

@@ -8,6 +8,7 @@ import dev.stardust.vm.network.FlowLimit;
 import dev.stardust.vm.platform.FileTree;
 import dev.stardust.vm.platform.ProcessId;
 import dev.stardust.vm.platform.Programs;
+import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.network.LinkLocal;
 import dev.stardust.vm.worker.protocol.Protocol;
 import dev.stardust.vm.worker.protocol.WorkerFile;
@@ -116,13 +117,16 @@ final class WorkerProcess {
                 command.add("-D" + Protocol.ARRIVES + "=true");
             }
         }
+        if (use.spare() != null) {
+            command.add("-D" + Protocol.SPARE + "=" + (use.qemu() ? Hypervisor.QEMU : Hypervisor.KVM).name());
+        }
         if (use.takesOver()) {
             command.add("-D" + Protocol.TAKES_OVER + "=true");
         }
         if (use.fenced()) {
             command.add("-D" + Protocol.FENCED + "=true");
         }
-        command.addAll(settings.javaOptions());
+        command.addAll(use.spare() == null ? settings.javaOptions() : settings.optionsWithoutRecording());
         command.add("-cp");
         command.add(settings.classPath());
         command.add(settings.mainClass());
@@ -132,12 +136,12 @@ final class WorkerProcess {
 
     private static String limits(WorkerUse use) {
         if (use.qemu()) {
-            return use.only() == null ? Protocol.STARTS_MANY : Protocol.STARTS_ONE;
+            return use.isShared() ? Protocol.STARTS_MANY : Protocol.STARTS_ONE;
         }
-        if (use.receivesFiles()) {
-            return Protocol.RECEIVES_FILES;
+        if (use.spare() != null) {
+            return Protocol.ANY_VM;
         }
-        return use.only().devices().connects() ? Protocol.CONNECTS : "all";
+        return use.isShared() ? Protocol.RECEIVES_FILES : Protocol.limitsOf(use.only());
     }
 
     /**

@@ -55,6 +55,9 @@ public record WorkerSettings(
     /** The heap of other workers, enough for guests of a few GiB. */
     private static final int HEAP_MIB = 64;
 
+    /** The heap of a spare worker, enough for a guest of 256 GiB. */
+    private static final int SPARE_HEAP_MIB = 128;
+
     /** Covers a full chunk cache (4 MiB) for each of 50 disks, and the buffers of the I/O threads. */
     private static final int DISK_BUFFERS_MIB = 288;
 
@@ -66,6 +69,8 @@ public record WorkerSettings(
      * for each TiB over which its writes are spread. The heap grows only with its content.
      */
     private static final int HOST_MIB_PER_BITMAP_MIB = 32;
+
+    private static final String LISTS_CLASSES = "-XX:DumpLoadedClassList=";
 
     /** JVM options for a small footprint; docs/internals/performance.md has the measurements. */
     public static final List<String> DEFAULT_JAVA_OPTIONS = Stream.concat(
@@ -108,7 +113,15 @@ public record WorkerSettings(
         return "-XX:MaxDirectMemorySize=" + (heapMib(use) + DISK_BUFFERS_MIB) + "m";
     }
 
+    /** Whether the heap of a spare worker is large enough for a dedicated worker's VM. */
+    static boolean fitsSpare(WorkerUse use) {
+        return heapMib(use) <= SPARE_HEAP_MIB;
+    }
+
     private static int heapMib(WorkerUse use) {
+        if (use.spare() != null) {
+            return SPARE_HEAP_MIB;
+        }
         int alone = use.only() == null ? 0 : use.only().machineSpec().mappedMib() / GUEST_MIB_PER_HEAP_MIB;
         if (use.only() != null && use.only().persistent() != null) {
             alone += (int) (use.only().persistent().sizeBytes() >> 20) / GUEST_MIB_PER_HEAP_MIB;
@@ -141,6 +154,13 @@ public record WorkerSettings(
                 Duration.ofSeconds(60),
                 true,
                 LinkLocal.BLOCKED);
+    }
+
+    /** Returns the options for a JVM that must not overwrite the class archive which the training run's worker records. */
+    List<String> optionsWithoutRecording() {
+        return javaOptions.stream()
+                .filter(option -> !option.startsWith(WorkerFiles.WRITES_ARCHIVE) && !option.startsWith(LISTS_CLASSES))
+                .toList();
     }
 
     /** Returns the maximum number of VMs in a shared QEMU worker. */

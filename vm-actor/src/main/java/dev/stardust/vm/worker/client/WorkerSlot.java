@@ -20,6 +20,10 @@ final class WorkerSlot {
     final boolean fenced;
     final CompletableFuture<Void> ready = new CompletableFuture<>();
     final CompletableFuture<Void> gone = new CompletableFuture<>();
+
+    /** Completes when its first guest runs. */
+    final CompletableFuture<Void> running = new CompletableFuture<>();
+
     final Map<String, MachineInfo> machines = new HashMap<>();
     final Set<String> unwanted = new HashSet<>();
     WorkerHandle handle;
@@ -35,8 +39,14 @@ final class WorkerSlot {
     /** Whether it keeps its machines but gets no new ones, for example because another build started it. */
     boolean retired;
 
-    /** The kind of VM that a pre-started dedicated worker is waiting for, otherwise null. */
-    WorkerUse spareFor;
+    /** Whether it is a spare worker that has not been handed out. */
+    boolean waitsForVm;
+
+    /** The directories of the volumes that a dedicated worker may open. */
+    Set<String> volumes = Set.of();
+
+    /** Completes when these directories are no longer being swapped. */
+    CompletableFuture<?> granted = CompletableFuture.completedFuture(null);
 
     /** The group of a shared worker's VMs; null until it gets its first VM. */
     String group;

@@ -1,7 +1,6 @@
 package dev.stardust.vm.worker.client;
 
 import dev.stardust.hypervisor.machine.MachineStatus.Phase;
-import dev.stardust.vm.spec.driver.Capability;
 import dev.stardust.vm.worker.protocol.CreateMachine;
 import dev.stardust.vm.worker.protocol.Devices;
 import dev.stardust.vm.worker.protocol.MachineInfo;
@@ -74,11 +73,8 @@ public final class WorkerSwitch implements AutoCloseable {
                 .layout(spec.layout())
                 .window(next.window())
                 .build();
-        run(() -> {
-            target = workers.spawn(
-                    new WorkerUse(all, spec.hypervisor().has(Capability.CHILD_PROCESS), false, permit != null, true));
-            target.creating.add(spec.vm());
-        });
+        target = workers.call(() -> workers.choice.spawnDedicated(WorkerUse.dedicated(all, permit != null, true)))
+                .join();
         workers.permitted(target, permit).join();
         return target.handle.id();
     }

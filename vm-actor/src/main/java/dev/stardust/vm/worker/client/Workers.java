@@ -31,6 +31,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -132,7 +133,7 @@ public final class Workers implements AutoCloseable {
         return call(() -> fence.move(
                 atNs,
                 slots.values().stream()
-                        .filter(slot -> slot.fenced && (slot.found || slot.ready.isDone()))
+                        .filter(slot -> slot.fenced && !slot.waitsForVm && (slot.found || slot.ready.isDone()))
                         .map(slot -> slot.handle)));
     }
 
@@ -247,7 +248,10 @@ public final class Workers implements AutoCloseable {
      * exited. A worker that does not exit in time is killed.
      */
     public CompletionStage<Void> shutdown(boolean force) {
-        loop.execute(() -> closing = true);
+        loop.execute(() -> {
+            closing = true;
+            choice.spares.close();
+        });
         return call(() -> CompletableFuture.allOf(List.copyOf(slots.values()).stream()
                 .filter(slot -> force || slot.load() == 0)
                 .map(slot -> shutDownWorker(slot, force))
@@ -394,9 +398,35 @@ public final class Workers implements AutoCloseable {
     public void preStartShared(boolean qemu, boolean fenced, String group) {
         loop.execute(() -> {
             if (!closing) {
-                choice.preStart(new WorkerUse(null, qemu, false, fenced), group);
+                choice.preStart(WorkerUse.shared(qemu, fenced), group);
             }
         });
+    }
+
+    /** Starts a spare worker for an expected VM that needs a dedicated worker, unless the host has one. */
+    public void expectDedicated(SpareKind kind) {
+        changeSpares(spares -> spares.expect(kind));
+    }
+
+    /** Sets the kinds of spare workers that this host keeps without a recent start, the most important first. */
+    public void keepSpares(List<SpareKind> kinds) {
+        changeSpares(spares -> spares.keep(kinds));
+    }
+
+    /** Frees the memory of the spare workers, and starts none for a while. */
+    public void dropSpares() {
+        changeSpares(SpareWorkers::drop);
+    }
+
+    private void changeSpares(Consumer<SpareWorkers> change) {
+        if (startsProcesses()) {
+            loop.offer(() -> change.accept(choice.spares));
+        }
+    }
+
+    /** A worker in the node's own process needs no time to start, and so no spare. */
+    public boolean startsProcesses() {
+        return launcher.startsProcesses();
     }
 
     private void expectReady(WorkerSlot slot, Runnable otherwise) {

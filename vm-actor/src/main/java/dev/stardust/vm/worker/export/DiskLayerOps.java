@@ -16,6 +16,7 @@ import dev.stardust.vm.worker.protocol.WorkerException;
 import dev.stardust.vm.worker.server.HostedMachine;
 import dev.stardust.vm.worker.server.WorkerOp;
 import java.io.IOException;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -143,7 +144,7 @@ final class DiskLayerOps {
 
     private static WorkerOp all(Work work) {
         return (args, vm, events) -> CompletableFuture.supplyAsync(() -> {
-            for (MachineDisk disk : writable(vm)) {
+            for (MachineDisk disk : selected(vm, args)) {
                 if (disk != null) {
                     run(work, disk, 0, vm);
                 }
@@ -166,6 +167,15 @@ final class DiskLayerOps {
         } catch (IOException e) {
             throw WorkerException.of("cannot update the disks of VM " + vm.name(), e);
         }
+    }
+
+    /** Like {@link #writable}, but without the volumes if the arguments have {@link DiskOps#NO_VOLUMES}. */
+    static List<MachineDisk> selected(HostedMachine vm, JsonNode args) {
+        long count = vm.spec().disks().stream()
+                .takeWhile(disk -> !args.path(DiskOps.NO_VOLUMES).asBoolean()
+                        || Path.of(disk.extents()).startsWith(vm.spec().directory()))
+                .count();
+        return writable(vm).stream().limit(count).toList();
     }
 
     /** Returns a machine's disks in order, with null for each read-only disk. */

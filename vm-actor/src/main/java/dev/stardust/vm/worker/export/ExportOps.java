@@ -14,6 +14,11 @@ public final class ExportOps {
         return VmExport.ops();
     }
 
+    /** Waits for the copies that outlive their machines. Call it before the worker exits. */
+    public static void finish() {
+        BackgroundCopies.awaitAll();
+    }
+
     /** Returns the operations that {@link DiskOps} names. */
     public static Map<String, WorkerOp> diskLayers() {
         return DiskLayerOps.ops();

@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BooleanSupplier;
 import java.util.stream.LongStream;
 
 /**
@@ -18,6 +19,11 @@ import java.util.stream.LongStream;
 final class MemoryCopy implements AutoCloseable {
     /** The number of pages in one parallel task. */
     private static final int PIECE = 256;
+
+    /** LOCK_EX and LOCK_NB of flock(2). */
+    private static final int LOCK_EXCLUSIVE_NOW = 2 | 4;
+    /** {@code whence} of lseek(2). */
+    private static final int SEEK_END = 2;
 
     private static final NativeBuffer ZERO_PAGE = new NativeBuffer(DirtyBitmap.PAGE_SIZE);
 
@@ -56,6 +62,16 @@ final class MemoryCopy implements AutoCloseable {
         }
     }
 
+    /** Copies these pages on the calling thread, for as long as {@code wanted} holds. */
+    void copyWhile(DirtyBitmap pages, BooleanSupplier wanted) throws IOException {
+        for (long page = pages.nextSet(0); page >= 0 && wanted.getAsBoolean(); page = pages.nextSet(page + PIECE)) {
+            copy(pages, page, Math.min(pages.pages(), page + PIECE));
+            if (failure.get() != null) {
+                throw failure.get();
+            }
+        }
+    }
+
     private void copy(DirtyBitmap pages, long from, long end) {
         for (long page = from; page < end; page++) {
             long first = page;
@@ -83,6 +99,15 @@ final class MemoryCopy implements AutoCloseable {
         if (Libc.C.pwrite(fd, memory.address() + at, bytes, at) != bytes) {
             fail("cannot write all of the guest's memory to a file: check the host's free disk space");
         }
+    }
+
+    /** Tries to lock the file until this copy is closed. */
+    boolean tryLock() {
+        return Libc.C.flock(fd, LOCK_EXCLUSIVE_NOW) == 0;
+    }
+
+    long fileBytes() {
+        return Libc.C.lseek(fd, 0, SEEK_END);
     }
 
     /** Adds the pages that have been written to the file. */

@@ -61,6 +61,8 @@ final class VmExport {
                 op(all, VmExport::pauseAndExport),
                 BaseExport.HOLD,
                 op(all, (export, args) -> export.hold()),
+                BaseExport.COMPARE,
+                op(all, VmExport::compare),
                 BaseExport.AHEAD,
                 op(all, VmExport::preCopy),
                 BaseExport.OWN,
@@ -115,6 +117,11 @@ final class VmExport {
         done();
     }
 
+    private BaseExport.Compared compare(JsonNode args) {
+        done(); // Discards an export left by a node that died.
+        return new BaseExport.Compared(history.compare(WorkerCodec.fromTree(args, BaseExport.Comparison.class)));
+    }
+
     private Reply preCopy(JsonNode args) throws IOException {
         done(); // Discards an export left by a node that died.
         rounds = begin(args);
@@ -152,8 +159,12 @@ final class VmExport {
         if (vm.spec().wakes()) {
             vm.addBaseData(pages);
         }
-        try (MemoryCopy copy =
-                new MemoryCopy(Files.createDirectories(directory(args)).resolve(BaseExport.MEMORY), memory)) {
+        Path file = Files.createDirectories(directory(args)).resolve(BaseExport.MEMORY);
+        if (args.path(BaseExport.IN_BACKGROUND).asBoolean()) {
+            BackgroundCopies.start(file, memory, pages);
+            return NO_LAYERS;
+        }
+        try (MemoryCopy copy = new MemoryCopy(file, memory)) {
             copy.copy(pages);
         }
         return NO_LAYERS;
@@ -290,7 +301,7 @@ final class VmExport {
         if (args.path(BaseExport.NO_DISKS).asBoolean()) {
             return NO_LAYERS;
         }
-        List<MachineDisk> disks = DiskLayerOps.writable(vm);
+        List<MachineDisk> disks = DiskLayerOps.selected(vm, args);
         int[] layers = new int[disks.size()];
         try {
             for (int i = 0; i < layers.length; i++) {

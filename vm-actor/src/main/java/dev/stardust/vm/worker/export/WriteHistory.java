@@ -4,7 +4,9 @@ import dev.stardust.hypervisor.machine.LocalMachine;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.GuestMemory;
 import dev.stardust.hypervisor.memory.TouchedPages;
+import dev.stardust.vm.worker.protocol.BaseExport;
 import dev.stardust.vm.worker.protocol.CreateMachine;
+import dev.stardust.vm.worker.protocol.ExtentHash;
 import dev.stardust.vm.worker.server.DirtyLog;
 import dev.stardust.vm.worker.server.HostedMachine;
 import java.nio.file.Path;
@@ -27,16 +29,18 @@ final class WriteHistory {
     /** The export that {@link #changed} refers to, or null. */
     private String export;
 
-    /** The manifest under which the node has stored that export, or null. */
+    /** The manifest under which the node has stored that export, or with which the RAM was compared; may be null. */
     private String manifest;
+
+    /** The comparison in progress, or null. */
+    private ParentComparison comparison;
 
     WriteHistory(HostedMachine vm) {
         this.vm = vm;
     }
 
-    /** Brings the history up to date, and starts the log if necessary. */
     @SuppressWarnings("ReferenceEquality") // Attaching and detaching a device results in an equal spec.
-    void update() {
+    private void startLog() {
         if (log == null || !log.isOpen() || vm.spec() != loggedSpec) {
             forget();
             loggedSpec = vm.spec();
@@ -44,6 +48,11 @@ final class WriteHistory {
             changed = emptyBitmap();
             populated = emptyBitmap();
         }
+    }
+
+    /** Brings the history up to date, and starts the log if necessary. */
+    void update() {
+        startLog();
         collect(emptyBitmap());
         DirtyBitmap now = findPopulated();
         // QEMU's log does not show the pages that the guest has returned to the host.
@@ -53,6 +62,39 @@ final class WriteHistory {
             }
         }
         populated = now;
+    }
+
+    /** Performs a step of {@link BaseExport#COMPARE}, and returns whether it needs the next one. */
+    boolean compare(BaseExport.Comparison step) {
+        startLog();
+        if (step.extents() == null) {
+            return beginComparison(step.parent());
+        }
+        if (comparison == null) {
+            return false;
+        }
+        comparison.add(ExtentHash.decode(step.extents()));
+        if (step.last()) {
+            comparison.finish(changed);
+            comparison = null;
+            manifest = step.parent();
+        }
+        return !step.last();
+    }
+
+    private boolean beginComparison(String parent) {
+        comparison = null;
+        // A hash log reports all pages in the last round, so they must have been copied before the pause.
+        if (parent.equals(manifest)
+                || isBase(parent)
+                || vm.machineAs(LocalMachine.class).logsByHash()) {
+            return false;
+        }
+        update();
+        forget();
+        changed.clear();
+        comparison = new ParentComparison(memory(), populated);
+        return true;
     }
 
     /** Fills an empty bitmap with the pages that were written since the last call. */
@@ -90,9 +132,7 @@ final class WriteHistory {
         if (parent.equals(manifest)) {
             return Optional.of(changed);
         }
-        // A base's file is named after its manifest.
-        String base = vm.spec().base();
-        if (base == null || !Path.of(base).getFileName().toString().startsWith(parent + ".mem")) {
+        if (!isBase(parent)) {
             return Optional.empty();
         }
         DirtyBitmap touched = emptyBitmap();
@@ -100,11 +140,17 @@ final class WriteHistory {
         return Optional.of(touched);
     }
 
+    /** A base's file is named after its manifest. */
+    private boolean isBase(String parent) {
+        String base = vm.spec().base();
+        return base != null && Path.of(base).getFileName().toString().startsWith(parent + ".mem");
+    }
+
     /** Counts changes from now on. Call it after the last collection of an export, while the guest is paused. */
     void restartAt(String exportId) {
+        forget();
         changed.clear();
         export = exportId;
-        manifest = null;
     }
 
     void stored(String exportId, String manifestId) {
@@ -125,6 +171,7 @@ final class WriteHistory {
     private void forget() {
         export = null;
         manifest = null;
+        comparison = null;
     }
 
     private GuestMemory memory() {

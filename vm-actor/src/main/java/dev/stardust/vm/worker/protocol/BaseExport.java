@@ -34,6 +34,11 @@ public final class BaseExport {
 
     /** Writes only the pages that differ from the guest's base into {@code folder}. The other pages are holes. */
     public static final String OWN = "base.own";
+    /**
+     * The argument that lets {@link #OWN} respond before it has written the pages. The worker holds a lock (flock) on the file
+     * until it has finished, also if the machine is destroyed. It stops early if the file's size changes.
+     */
+    public static final String IN_BACKGROUND = "inBackground";
 
     /** The argument that makes {@link #OP} skip RAM. */
     public static final String DISKS_ALONE = "disksAlone";
@@ -74,7 +79,24 @@ public final class BaseExport {
      */
     public static final String PAGES = "memory.pages";
 
+    /**
+     * Lets a worker that does not know the changes since a parent find them by hashing. It takes a {@link Comparison},
+     * returns a {@link Compared}, and precedes {@link #AHEAD}.
+     */
+    public static final String COMPARE = "base.compare";
+
     private BaseExport() {}
+
+    /**
+     * One step of {@link #COMPARE}. The first step has no extents.
+     *
+     * @param extents the next {@link ExtentHash}es of the parent, or null for the first step
+     * @param last whether the parent has no further extents
+     */
+    public record Comparison(String parent, byte[] extents, boolean last) {}
+
+    /** The result of a step of {@link #COMPARE}: whether the worker wants the next step. */
+    public record Compared(boolean continues) {}
 
     /**
      * The result of an export.

@@ -38,6 +38,9 @@ public final class DiskOps {
     /** Continues to encrypt the plain layers of all disks, for a few seconds. */
     public static final String ENCRYPT = "disks.encrypt";
 
+    /** The argument that limits {@link #PREPARE}, and the freeze of an export, to the VM's own disks. */
+    public static final String NO_VOLUMES = "noVolumes";
+
     private DiskOps() {}
 
     /** Names the disk by its serial number, because hotplug changes the positions of disks. */

@@ -22,9 +22,12 @@ import java.util.function.ToLongFunction;
 public final class LazyRam implements Arrival {
     public static final Path DEVICE = Path.of("/dev/userfaultfd");
 
+    /** USERFAULTFD_IOC_NEW, the only operation of that device. */
+    public static final long NEW_USERFAULTFD = 0xAA00;
+
     /** From {@code linux/userfaultfd.h}: USERFAULTFD_IOC_NEW, UFFDIO_API, UFFDIO_REGISTER, UFFDIO_WAKE. */
     public static long[] ioctls() {
-        return new long[] {0xAA00, 0xC018_AA3FL, 0xC020_AA00L, 0x8010_AA02L};
+        return new long[] {NEW_USERFAULTFD, 0xC018_AA3FL, 0xC020_AA00L, 0x8010_AA02L};
     }
 
     public static final String LIBRARY = "/dev/stardust/vm/worker/protocol/libarrive.so";

@@ -52,6 +52,12 @@ public final class Protocol {
 
     public static final String STARTS_ONE = "starts-one";
 
+    /** The value for a spare KVM worker. It installs the filter of its VM before it creates the machine. */
+    public static final String ANY_VM = "any-vm";
+
+    /** The system property of a dedicated worker that starts before its VM is known. It names the hypervisor. */
+    public static final String SPARE = "stardust.spare";
+
     /** The system property that tells a dedicated worker that its VM's memory is loaded lazily. */
     public static final String ARRIVES = "stardust.arrives";
 
@@ -62,6 +68,17 @@ public final class Protocol {
     public static final String TAKES_OVER = "stardust.takesOver";
 
     private Protocol() {}
+
+    /**
+     * Returns the value of {@link #CONFINED} for the dedicated KVM worker of a VM. A worker that can connect may not
+     * receive descriptors for its DAX window, because the host's services would pass it theirs.
+     */
+    public static String limitsOf(CreateMachine vm) {
+        if (vm.devices().connects()) {
+            return CONNECTS;
+        }
+        return vm.window() != null ? RECEIVES_FILES : "all";
+    }
 
     /** The first request of a connection. */
     public record Hello(int protocol, String nodeId, String clusterUuid) {}

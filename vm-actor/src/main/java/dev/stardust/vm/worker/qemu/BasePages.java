@@ -77,6 +77,12 @@ final class BasePages {
         dropped.orInto(pages);
     }
 
+    /** Copies consecutive pages from QEMU's memory into the view. */
+    void readFromGuest(long firstPage, long count) {
+        copied.setRange(firstPage, count);
+        own.read(firstPage, count, view.address() + (firstPage << DirtyBitmap.PAGE_SHIFT));
+    }
+
     /** Writes pages from the view into QEMU's memory. */
     void writeToGuest(long firstPage, long count) {
         copied.setRange(firstPage, count);

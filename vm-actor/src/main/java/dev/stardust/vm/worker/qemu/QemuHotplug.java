@@ -73,6 +73,7 @@ final class QemuHotplug implements Hotplug<QemuPart> {
     @Override
     public void requestMemory(int node, int mib) {
         life.operate("resize the memory of", () -> {
+            change(parts::openRegions);
             parts.monitor()
                     .execute(
                             "qom-set",
@@ -228,10 +229,15 @@ final class QemuHotplug implements Hotplug<QemuPart> {
     }
 
     private void update(QemuSpec next) {
-        QemuSpec before = parts.spec();
-        parts.update(next);
-        if (next.reachableBytes() != before.reachableBytes()
-                || (next.hasOutsideWriter() && !before.hasOutsideWriter())) {
+        change(() -> parts.update(next));
+    }
+
+    /** Runs a step after which the guest may reach more memory, or another process may write to it. */
+    private void change(Runnable step) {
+        long reachableBytes = parts.reachableBytes();
+        boolean hadOutsideWriter = parts.spec().hasOutsideWriter();
+        step.run();
+        if (parts.reachableBytes() != reachableBytes || (parts.spec().hasOutsideWriter() && !hadOutsideWriter)) {
             restartDirtyLog.run();
         }
     }

@@ -26,6 +26,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -256,11 +257,32 @@ public final class QemuMachine implements ExtensibleMachine, ChildProcess {
 
     @Override
     public void startDirtyLog() {
+        startDirtyLog(WriteLog::refresh);
+    }
+
+    @Override
+    public void startDirtyLogLazily() {
+        startDirtyLog(WriteLog::refreshLazily);
+    }
+
+    private void startDirtyLog(Consumer<WriteLog> firstRefresh) {
         life.operate("track the dirty pages of", () -> {
             awaitKernel();
             closeDirtyLog();
-            dirty = parts.logWrites();
+            dirty = parts.logWrites(firstRefresh);
         });
+    }
+
+    @Override
+    public void load(long firstPage, long count) {
+        // Only a clone has pages to load, and the call costs a switch to the machine's thread.
+        if (memory().file() < 0) {
+            life.operate("read the memory of", () -> {
+                if (dirty != null) {
+                    dirty.load(firstPage, count);
+                }
+            });
+        }
     }
 
     @Override
@@ -279,7 +301,7 @@ public final class QemuMachine implements ExtensibleMachine, ChildProcess {
             DirtyBitmap pages = DirtyBitmap.forBytes(memory().sizeBytes());
             collectDirty(pages);
             closeDirtyLog();
-            dirty = parts.logWrites();
+            dirty = parts.logWrites(WriteLog::refresh);
             memory().addTouched(pages);
             carried = pages;
         }

@@ -193,7 +193,23 @@ final class QemuParts {
         }
         qemu.start(file, base == null, environment, resources);
         basePages = new BasePages(base, memory, qemu.process().pid());
-        basePages.configure(spec.reachableBytes(), spec.discardsMemory());
+        // Only the saved state shows whether a restored guest can use its regions.
+        basePages.configure(
+                reachableBytes(),
+                spec.discardsMemory(
+                        spec.machine().boot() == null || qemu.regions().isClosed()));
+    }
+
+    /** Returns how much of the RAM's file the guest can write to. QEMU must have started. */
+    long reachableBytes() {
+        return spec.reachableBytes(qemu.regions().isClosed());
+    }
+
+    /** Lets the guest use its virtio-mem regions. */
+    void openRegions() {
+        awaitStart();
+        qemu.regions().open();
+        update(spec);
     }
 
     /** Returns the properties that a saved state must match. */
@@ -214,7 +230,8 @@ final class QemuParts {
     void update(QemuSpec changed) {
         spec = changed;
         if (basePages != null) {
-            basePages.configure(changed.reachableBytes(), changed.discardsMemory());
+            basePages.configure(
+                    reachableBytes(), changed.discardsMemory(qemu.regions().isClosed()));
         }
     }
 
@@ -331,19 +348,20 @@ final class QemuParts {
         }
         awaitStart();
         qemu.restore(stream, runs);
+        update(spec);
     }
 
-    /** Starts dirty page tracking. Afterwards {@link GuestMemory#addTouched} includes all earlier writes. */
-    WriteLog logWrites() {
+    /** Starts dirty page tracking. After a full refresh, {@link GuestMemory#addTouched} includes all earlier writes. */
+    WriteLog logWrites(Consumer<WriteLog> firstRefresh) {
         GuestMemory ram = memory();
         awaitStart();
         Optional<ForeignWrites> writes = spec.hasOutsideWriter()
                 ? Optional.empty()
-                : qemu.watch().begin(qemu.process().pid(), spec.reachableBytes(), basePages == null);
+                : qemu.watch().begin(qemu.process().pid(), reachableBytes(), basePages == null);
         WriteLog log = writes.<WriteLog>map(exact -> new DirtyByKernel(exact, ram, basePages))
                 .orElseGet(() -> new DirtyByHash(memory, host.hasher(), this::refresh));
         try {
-            log.refresh();
+            firstRefresh.accept(log);
             return log;
         } catch (RuntimeException e) {
             log.close();

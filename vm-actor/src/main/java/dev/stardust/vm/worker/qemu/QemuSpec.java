@@ -53,19 +53,26 @@ public record QemuSpec(
                 .filter(node -> layout.slots().containsKey(MachineLayout.memoryDevice(node)));
     }
 
-    /** Returns how much of the RAM's file the guest can reach. The regions after that have no device. */
-    long reachableBytes() {
-        int regionsMib = memoryNodes()
-                .map(node -> (node + 1) * machine.layout().headroomMib())
-                .max()
-                .orElse(0);
+    /** Whether there is a virtio-mem device, but no memory is requested from any. */
+    boolean hasOnlyUnusedRegions() {
+        return memoryNodes().findAny().isPresent() && machine.layout().addedBytes() == 0;
+    }
+
+    /** Returns how much of the RAM's file the guest can reach. The regions after that are closed or have no device. */
+    long reachableBytes(boolean regionsClosed) {
+        int regionsMib = regionsClosed
+                ? 0
+                : memoryNodes()
+                        .map(node -> (node + 1) * machine.layout().headroomMib())
+                        .max()
+                        .orElse(0);
         return ((long) machine.memoryMib() + regionsMib) << 20;
     }
 
     /** Whether the guest can return pages to the host. */
-    boolean discardsMemory() {
+    boolean discardsMemory(boolean regionsClosed) {
         return parts.stream().anyMatch(QemuPart::isBalloon)
-                || memoryNodes().findAny().isPresent();
+                || (!regionsClosed && memoryNodes().findAny().isPresent());
     }
 
     /** Whether a process other than QEMU writes to guest memory. */

@@ -48,6 +48,7 @@ final class RunningQemu {
     private volatile StateStream state;
     private PortForwards forwards;
     private CpuFeatures features;
+    private RegionAccess regions;
     private volatile boolean hasOutputPort = true;
 
     /** @param ended receives the exit status and the last output of the process */
@@ -128,6 +129,10 @@ final class RunningQemu {
         state.prepare(HostSystem.IS_LINUX);
         features = CpuFeatures.of(monitor);
         Files.deleteIfExists(keepRegions);
+        regions = new RegionAccess(monitor);
+        if (machine.boot() != null && spec.hasOnlyUnusedRegions()) {
+            regions.close();
+        }
         if (HostSystem.IS_LINUX) {
             watch.take();
         }
@@ -181,7 +186,7 @@ final class RunningQemu {
 
     /** Returns a stream that QEMU has just written, with what {@link #restore} must know about the machine. */
     byte[] describe(byte[] stream) {
-        return features.recordIn(hasOutputPort ? StateDescription.addOutputPort(stream) : stream);
+        return features.recordIn(regions.recordIn(hasOutputPort ? StateDescription.addOutputPort(stream) : stream));
     }
 
     /** Removes the port for the agent's output. Call it before the guest runs or a state is loaded. */
@@ -189,6 +194,10 @@ final class RunningQemu {
         var unused = monitor.execute(
                 "device_del", JsonNodeFactory.instance.objectNode().put("id", QemuCommand.OUTPUT_DEVICE), COMMAND_MS);
         hasOutputPort = false;
+    }
+
+    RegionAccess regions() {
+        return regions;
     }
 
     PortForwards forwards() {
@@ -200,6 +209,9 @@ final class RunningQemu {
         features.requireAllOf(stream);
         if (!StateDescription.hasOutputPort(stream)) {
             removeOutputPort(); // QEMU loads a state only into a machine with the same ports.
+        }
+        if (spec.hasOnlyUnusedRegions()) {
+            regions.restoreFrom(stream);
         }
         try {
             if (runs) {

@@ -10,6 +10,13 @@ interface WriteLog extends AutoCloseable {
     /** Updates this process's view of the RAM with all of the guest's writes. */
     void refresh();
 
+    /** Like {@link #refresh}, but may leave the copying to {@link #load} and the next refresh. */
+    default void refreshLazily() {
+        refresh();
+    }
+
+    default void load(long firstPage, long count) {}
+
     @Override
     void close();
 }

@@ -14,7 +14,6 @@ public final class DirtyLog implements AutoCloseable {
 
     DirtyLog(LocalMachine machine) {
         this.machine = machine;
-        machine.startDirtyLog();
     }
 
     /** Returns false once this claim was closed or replaced by another. */

@@ -25,6 +25,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /** A VM's machine inside a worker, as passed to worker operations. Thread-safe. */
@@ -124,11 +125,18 @@ public final class HostedMachine {
 
     /** Starts an empty dirty page log, and closes the previous one. Blocks. */
     public DirtyLog claimDirtyLog() {
+        return claimDirtyLog(LocalMachine::startDirtyLog);
+    }
+
+    /** Like {@link #claimDirtyLog()}, with a choice of the method that starts the log. */
+    public DirtyLog claimDirtyLog(Consumer<LocalMachine> start) {
         synchronized (dirtyLogLock) {
             if (dirtyLog != null) {
                 dirtyLog.close();
             }
-            dirtyLog = new DirtyLog(machineAs(LocalMachine.class));
+            LocalMachine machine = machineAs(LocalMachine.class);
+            start.accept(machine);
+            dirtyLog = new DirtyLog(machine);
             return dirtyLog;
         }
     }

@@ -103,10 +103,15 @@ final class KvmMachineFactory implements MachineFactory, DeviceMaker<DevicePart>
                 }
             }
         }
-        if (!isConfined() || Protocol.RECEIVES_FILES.equals(System.getProperty(Protocol.CONFINED))) {
+        if (!isConfined() || receivesFiles(spec)) {
             WindowReplacer.attach(window, files, spec.directory());
         }
         return new DevicePart(DaxWindow.DEVICE, new PmemDevice(window));
+    }
+
+    private static boolean receivesFiles(CreateMachine spec) {
+        String limits = System.getProperty(Protocol.CONFINED);
+        return Protocol.RECEIVES_FILES.equals(limits.equals(Protocol.ANY_VM) ? Protocol.limitsOf(spec) : limits);
     }
 
     private static boolean isConfined() {

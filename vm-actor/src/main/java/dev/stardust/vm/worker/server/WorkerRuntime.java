@@ -11,15 +11,16 @@ import dev.stardust.vm.platform.ProcessId;
 import dev.stardust.vm.spec.Hypervisor;
 import dev.stardust.vm.spec.driver.Accelerator;
 import dev.stardust.vm.worker.disk.DiskOpener;
+import dev.stardust.vm.worker.protocol.CreateMachine;
 import dev.stardust.vm.worker.protocol.OrphanedQemus;
 import dev.stardust.vm.worker.protocol.Protocol;
-import dev.stardust.vm.worker.protocol.SpareDirectory;
+import dev.stardust.vm.worker.protocol.WorkerException;
 import dev.stardust.vm.worker.protocol.WorkerFile;
 import dev.stardust.vm.worker.qemu.QemuSupport;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.LongConsumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -48,8 +49,12 @@ public final class WorkerRuntime {
         Path data = workerDir.toAbsolutePath().normalize().getParent().getParent();
         try (DiskOpener disks = new DiskOpener(DataLayout.segments(data), DataLayout.sharedMemory(data));
                 ReadyCores cores = new ReadyCores(READY_DELAY_MS)) {
-            if (Files.isDirectory(SpareDirectory.of(workerDir)) || Boolean.getBoolean(Protocol.TAKES_OVER)) {
+            String spare = System.getProperty(Protocol.SPARE);
+            if (spare != null || Boolean.getBoolean(Protocol.TAKES_OVER)) {
                 warmUp();
+            }
+            if (spare != null && HostSystem.IS_LINUX) {
+                WarmUp.run(workerDir, data, Hypervisor.valueOf(spare));
             }
             MachineFactory kvm = new KvmMachineFactory(disks, cores);
             MachineFactory qemu = new QemuMachineFactory(
@@ -93,14 +98,38 @@ public final class WorkerRuntime {
         }
     }
 
-    private static Seccomp filter(String confined) {
-        boolean starts = confined.equals(Protocol.STARTS_ONE) || confined.equals(Protocol.STARTS_MANY);
-        if (starts) {
-            return WorkerSyscalls.filterOfStarter();
+    private static Seccomp filter(String confined, boolean arrives) {
+        return switch (confined) {
+            case Protocol.STARTS_ONE, Protocol.STARTS_MANY -> WorkerSyscalls.filterOfStarter();
+            case Protocol.ANY_VM -> WorkerSyscalls.filter(true, true).allow(Syscall.RECVMSG);
+            case Protocol.RECEIVES_FILES ->
+                WorkerSyscalls.filter(false, arrives).allow(Syscall.RECVMSG);
+            default -> WorkerSyscalls.filter(confined.equals(Protocol.CONNECTS), arrives);
+        };
+    }
+
+    /** Lets a spare worker create one machine, and first drops the rights that this machine does not need. */
+    private static MachineFactory forOneVm(MachineFactory factory) {
+        AtomicBoolean used = new AtomicBoolean();
+        return (spec, listener, events) -> {
+            if (used.getAndSet(true)) {
+                throw new WorkerException(WorkerException.Code.CONFLICT, "this worker has already had a VM");
+            }
+            confineFor(spec);
+            return factory.create(spec, listener, events);
+        };
+    }
+
+    private static void confineFor(CreateMachine vm) {
+        String confined = System.getProperty(Protocol.CONFINED);
+        if (confined == null || !HostSystem.IS_LINUX) {
+            return;
         }
-        Seccomp filter =
-                WorkerSyscalls.filter(confined.equals(Protocol.CONNECTS), Boolean.getBoolean(Protocol.ARRIVES));
-        return confined.equals(Protocol.RECEIVES_FILES) ? filter.allow(Syscall.RECVMSG) : filter;
+        if (confined.equals(Protocol.ANY_VM)) {
+            filter(Protocol.limitsOf(vm), vm.arrives()).install();
+        } else if (!vm.arrives()) {
+            WorkerSyscalls.filterWithoutLazyLoading().install();
+        }
     }
 
     static void run(Path workerDir, Map<String, WorkerOp> extensions, MachineFactory factory)
@@ -112,11 +141,12 @@ public final class WorkerRuntime {
                 process.startTicks(),
                 Protocol.VERSION);
         LongConsumer fence = Boolean.getBoolean(Protocol.FENCED) ? new DeadManTimer()::set : null;
-        try (WorkerServer server = new WorkerServer(workerDir, self, factory, extensions, fence)) {
+        MachineFactory machines = System.getProperty(Protocol.SPARE) != null ? forOneVm(factory) : factory;
+        try (WorkerServer server = new WorkerServer(workerDir, self, machines, extensions, fence)) {
             String confined = System.getProperty(Protocol.CONFINED);
             if (confined != null && HostSystem.IS_LINUX) {
                 // The socket is bound, and no guest has started yet.
-                filter(confined).install();
+                filter(confined, Boolean.getBoolean(Protocol.ARRIVES)).install();
             }
             self.write(workerDir);
             log.info("worker {} is ready, process {}", self.id(), self.pid());

@@ -91,6 +91,11 @@ final class WorkerSyscalls {
                 .allowOthers();
     }
 
+    /** Returns the filter that makes {@link LazyRam#DEVICE} useless to a spare QEMU worker and to its QEMU. */
+    static Seccomp filterWithoutLazyLoading() {
+        return new Seccomp().refuseIf(Syscall.IOCTL, 1, LazyRam.NEW_USERFAULTFD).allowOthers();
+    }
+
     private static Seccomp others(long... moreIoctls) {
         return new Seccomp()
                 .allowIf(

@@ -9,7 +9,9 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chunk.chunk.Blake3;
 import dev.stardust.chunk.chunk.ChunkId;
+import dev.stardust.chunk.manifest.ManifestStore;
 import dev.stardust.chunk.manifest.Progress;
+import dev.stardust.chunk.store.ChunkMissingException;
 import dev.stardust.vm.snapshot.bundle.BundleFormat.Footer;
 import dev.stardust.vm.snapshot.bundle.BundleFormat.Header;
 import dev.stardust.vm.spec.Hypervisor;
@@ -73,6 +75,24 @@ class BundleFileTest {
         } finally {
             Files.delete(packed);
         }
+    }
+
+    @Test
+    void batchesThatArePackedInParallelKeepTheirOrder() throws IOException {
+        BundleSample many = new BundleSample();
+        ResolvedSpec large = many.vm(7, 5 * ChunkBatch.MOST, 300);
+        for (char[] password : Arrays.asList(null, BundleSample.PASSWORD)) {
+            many.pack(file, large, password, null);
+            assertEquals(many.chunks.keySet(), unpacked(file, password).chunks.keySet());
+        }
+    }
+
+    @Test
+    void missingChunkFailsThePackAndLeavesNoFile() throws IOException {
+        cluster.chunks.remove(
+                ManifestStore.read(ChunkId.ofHex(vm.memory()), cluster).id(0));
+        assertThrows(ChunkMissingException.class, () -> cluster.pack(file, vm, null, null));
+        assertArrayEquals(new String[0], directory.toFile().list());
     }
 
     /** The state of a KVM VM is a single chunk. */

@@ -20,16 +20,16 @@ import dev.stardust.vm.state.StoredFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.Path;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.concurrent.ConcurrentHashMap;
 
 /** Builds small sample VMs in an in-memory chunk store. */
 final class BundleSample implements ChunkSink, ChunkSource {
     static final char[] PASSWORD = "correct horse".toCharArray();
 
-    final Map<ChunkId, byte[]> chunks = new HashMap<>();
+    final Map<ChunkId, byte[]> chunks = new ConcurrentHashMap<>();
 
     @Override
     public int put(ChunkId id, ByteBuffer raw) {

@@ -1,6 +1,7 @@
 package dev.stardust.vm.snapshot.bundle;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -18,6 +19,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -35,6 +37,7 @@ class WebBundleTest {
     private final AtomicInteger sentBytes = new AtomicInteger();
     private HttpServer server;
     private byte[] file;
+    private volatile String etag;
 
     @BeforeEach
     void serve(@TempDir Path directory) throws IOException {
@@ -67,6 +70,9 @@ class WebBundleTest {
         http.getResponseHeaders()
                 .add("Location", how.equals("307") ? "file:///x" : address(how.equals("308") ? how : "good"));
         http.getResponseHeaders().add("Connection", "close");
+        if (etag != null) {
+            http.getResponseHeaders().add("ETag", etag);
+        }
         try (http) {
             http.sendResponseHeaders(how.matches("[0-9]+") ? Integer.parseInt(how) : 206, 0);
             sentBytes.addAndGet(part.length);
@@ -91,6 +97,22 @@ class WebBundleTest {
     void readsTheBundleInFewRequests(String how) throws IOException {
         assertEquals(cluster.chunks.keySet(), unpacked(how).chunks.keySet());
         assertTrue(requests.get() < cluster.chunks.size() / 3, requests + " requests");
+    }
+
+    private Optional<String> identity() throws IOException {
+        try (BundleFile bundle = BundleFile.open(address("good"))) {
+            return bundle.identity();
+        }
+    }
+
+    @Test
+    void aBundleIsRecognizedOnlyWhileItsEntityTagStays() throws IOException {
+        assertEquals(Optional.empty(), identity());
+        etag = "\"1\"";
+        String first = identity().orElseThrow();
+        assertEquals(first, identity().orElseThrow());
+        etag = "\"2\"";
+        assertNotEquals(first, identity().orElseThrow());
     }
 
     @Test

@@ -11,9 +11,12 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.TextNode;
+import dev.stardust.chunk.volume.lazy.LazyFile;
 import dev.stardust.vm.spec.Cpus;
+import dev.stardust.vm.spec.driver.Accelerator;
 import dev.stardust.vm.spec.network.LinkLocal;
 import dev.stardust.vm.worker.client.RemoteMachine;
+import dev.stardust.vm.worker.client.SpareKind;
 import dev.stardust.vm.worker.client.WorkerSettings;
 import dev.stardust.vm.worker.client.Workers;
 import dev.stardust.vm.worker.client.WorkersListener;
@@ -141,15 +144,19 @@ class ConfinedWorkerTest {
     void confinedWorkerCannotEscape() throws Exception {
         HostKernel.assumeLandlock();
         RemoteMachine machine = machine(true, true);
+        assertEquals(escapeErrors(), attemptAll(machine));
+        assertTrue(other.isAlive());
+        assertEquals("text", Files.readString(data.resolve("segments/1")));
+        assertTrue(ask(machine, "loadCiphers", Map.of()).asBoolean(), "libgcrypt must work inside the sandbox");
+    }
+
+    private static Map<BreakOut, Integer> escapeErrors() {
         Map<BreakOut, Integer> expected = new EnumMap<>(BreakOut.class);
         for (BreakOut attempt : BreakOut.values()) {
             expected.put(attempt, FILES.contains(attempt) ? EACCES : EPERM);
         }
         expected.put(BreakOut.NEW_PROCESS_BY_CLONE3, ENOSYS);
-        assertEquals(expected, attemptAll(machine));
-        assertTrue(other.isAlive());
-        assertEquals("text", Files.readString(data.resolve("segments/1")));
-        assertTrue(ask(machine, "loadCiphers", Map.of()).asBoolean(), "libgcrypt must work inside the sandbox");
+        return expected;
     }
 
     @Test
@@ -237,20 +244,101 @@ class ConfinedWorkerTest {
     }
 
     @Test
-    void spareStrictWorkerGetsOnlyItsVmsDirectory() throws Exception {
+    void spareWorkerOpensOnlyTheFilesOfItsOneVm() throws Exception {
         HostKernel.assumeLandlock();
+        for (String volume : List.of("own", "shared", "foreign")) {
+            write("volumes/" + volume + "/delta");
+        }
         await(machine(true, true).destroy());
-        fromBase("other");
-        eventually(() -> assertFalse(spares().isEmpty()));
-        List<String> spares = spares();
-        RemoteMachine machine = fromBase("a");
-        assertEquals(spares, List.of(machine.workerId()));
-        assertEquals("text", Files.readString(data.resolve("vms/a/mine")));
-        attemptAll(machine).forEach((attempt, error) -> assertNotEquals(0, error, attempt::name));
+
+        RemoteMachine first = inSpare(spec("a").disks(List.of(volume("own", false), volume("shared", true))));
+        assertEquals(0, open(first, "vms/a/mine"));
+        assertEquals(0, open(first, "volumes/own/delta"));
+        assertEquals(0, read(first, "volumes/shared/delta"));
+        assertEquals(EACCES, open(first, "volumes/shared/delta"));
+        assertEquals(EACCES, read(first, "volumes/foreign/delta"));
+        assertEquals(escapeErrors(), attemptAll(first));
+        assertEquals("text", Files.readString(data.resolve("volumes/own/delta")));
+        assertEquals(1, Files.getAttribute(data.resolve("volumes/own/delta"), "unix:nlink"));
+        await(first.resume());
+
+        // A swap would take the volume from its first reader.
+        String spare = awaitSpare();
+        RemoteMachine reader = await(workers.create(
+                spec("reader").disks(List.of(volume("shared", true))).build(), true));
+        assertNotEquals(spare, reader.workerId());
+        assertEquals(0, read(reader, "volumes/shared/delta"));
+        assertEquals(0, read(first, "volumes/shared/delta"));
+        await(reader.destroy());
+
+        RemoteMachine second = inSpare(spec("other").disks(List.of(volume("foreign", false))));
+        assertEquals(0, open(second, "volumes/foreign/delta"));
+        for (String path : List.of("vms/a/mine", "volumes/own/delta", "volumes/shared/delta")) {
+            assertEquals(EACCES, read(second, path), path);
+        }
+        for (String path : List.of("vms/other/serial.log", "volumes/foreign/delta")) {
+            assertEquals(EACCES, read(first, path), path);
+        }
+
+        await(first.destroy());
+        eventually(() -> assertFalse(Files.exists(data.resolve("workers").resolve(first.workerId()))));
     }
 
-    private RemoteMachine fromBase(String vm) throws Exception {
-        return await(workers.create(spec(vm).base("/base").build(), true));
+    @Test
+    void spareWorkerKeepsOnlyTheSystemCallsOfItsVm() throws Exception {
+        assumeTrue(LazyRam.isPossible(), "not run here: cannot open " + LazyRam.DEVICE);
+        await(machine(true, true).destroy());
+        RemoteMachine vsock =
+                inSpare(spec("a").devices(new Devices(List.of(), Map.of("vsock", TextNode.valueOf("/v")))));
+        assertEquals(0, attempt(vsock, BreakOut.CONNECT_TO_A_UNIX_SOCKET));
+        assertEquals(EPERM, attempt(vsock, BreakOut.RECEIVE_A_DESCRIPTOR));
+        assertEquals(EPERM, ask(vsock, "createUserfaultfd", Map.of()).asInt());
+        await(vsock.destroy());
+
+        RemoteMachine lazy = inSpare(spec("a").base("/base" + LazyFile.END));
+        assertEquals(0, ask(lazy, "createUserfaultfd", Map.of()).asInt());
+        assertEquals(EPERM, attempt(lazy, BreakOut.CONNECT_TO_A_UNIX_SOCKET));
+        await(lazy.destroy());
+
+        workers.dropSpares();
+        eventually(() -> assertEquals(List.of(), spares()));
+    }
+
+    @Test
+    void spareQemuWorkerLoadsLazilyOnlyIfItsVmDoes() throws Exception {
+        assumeTrue(LazyRam.isPossible(), "not run here: cannot open " + LazyRam.DEVICE);
+        openWorkers(true);
+        workers.expectDedicated(new SpareKind(Accelerator.TCG, false, Set.of(), false));
+
+        RemoteMachine plain = inSpare(spec("a").qemu(Accelerator.TCG));
+        assertEquals(EPERM, ask(plain, "createUserfaultfd", Map.of()).asInt());
+        await(plain.destroy());
+
+        RemoteMachine lazy = inSpare(spec("a").qemu(Accelerator.TCG).base("/base" + LazyFile.END));
+        assertEquals(0, ask(lazy, "createUserfaultfd", Map.of()).asInt());
+    }
+
+    private RemoteMachine inSpare(CreateMachine.Builder spec) throws Exception {
+        String spare = awaitSpare();
+        RemoteMachine machine = await(workers.create(spec.build(), true));
+        assertEquals(spare, machine.workerId());
+        return machine;
+    }
+
+    private String awaitSpare() {
+        eventually(() -> assertEquals(1, spares().size()));
+        return spares().get(0);
+    }
+
+    private DiskFiles volume(String name, boolean readOnly) {
+        Path files = data.resolve("volumes").resolve(name);
+        return new DiskFiles(
+                files.resolve("extents").toString(), files.resolve("delta").toString(), name, readOnly, null);
+    }
+
+    private int read(RemoteMachine machine, String path) throws Exception {
+        return ask(machine, "read", Map.of("path", data.resolve(path).toString()))
+                .asInt();
     }
 
     @Test
@@ -361,6 +449,11 @@ class ConfinedWorkerTest {
 
     private RemoteMachine machine(boolean confined, boolean strict, Devices devices, String... options)
             throws Exception {
+        openWorkers(confined, options);
+        return await(workers.create(spec("a").devices(devices).build(), strict));
+    }
+
+    private void openWorkers(boolean confined, String... options) throws Exception {
         WorkerSettings settings = new WorkerSettings(
                 data.resolve("workers"),
                 "node-1",
@@ -383,7 +476,6 @@ class ConfinedWorkerTest {
             }
         }));
         write("workers/other/log"); // Read it now, because the node removes the files of dead workers.
-        return await(workers.create(spec("a").devices(devices).build(), strict));
     }
 
     /** Returns an empty map if the thread has exited. */
@@ -398,10 +490,9 @@ class ConfinedWorkerTest {
         }
     }
 
+    /** A dedicated worker has placeholders only until it gets its VM. */
     private List<String> spares() {
-        return Stream.of(data.resolve("workers").toFile().list())
-                .filter(id ->
-                        Files.exists(SpareDirectory.of(data.resolve("workers").resolve(id))))
-                .toList();
+        String[] ids = data.resolve("placeholders").toFile().list();
+        return ids == null ? List.of() : List.of(ids);
     }
 }

@@ -330,6 +330,31 @@ class QemuMachineTest {
     }
 
     @Test
+    void aLazyLogLoadsTheEarlierWritesOfACloneOnRequestOrInThePause() throws Exception {
+        Based based = base();
+        QemuMachine from = clone("from", based);
+        long inBase = from.memory().getU32(COUNTER);
+        eventually("the guest has written its counter", () -> {
+            from.startDirtyLogLazily();
+            from.load(COUNTER >> DirtyBitmap.PAGE_SHIFT, 1);
+            return from.memory().getU32(COUNTER) > inBase;
+        });
+
+        from.startDirtyLogLazily();
+        done(from.pause());
+        QemuMachine to = machine(spec("to").withBase(based.base()));
+        DirtyBitmap dirty = DirtyBitmap.forBytes(from.memory().sizeBytes());
+        from.collectDirty(dirty);
+        copy(dirty, from.memory(), to.memory());
+        byte[] copied = new byte[MEMORY_MIB << 20];
+        to.memory().read(0, copied);
+        from.startDirtyLog();
+        byte[] actual = new byte[MEMORY_MIB << 20];
+        from.memory().read(0, actual);
+        assertEquals(-1, Arrays.mismatch(actual, copied));
+    }
+
+    @Test
     void libraryIsPreloadedFromAnyDirectoryName() throws Exception {
         Path directory = Files.createDirectories(dir.resolve("my data:1"));
         QemuMachine machine = machine(MachineSpec.of("odd", MEMORY_MIB, directory.resolve("serial.log"))

@@ -5,7 +5,10 @@ import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.cluster.security.cipher.AesGcm;
 import dev.stardust.cluster.security.cipher.NativeSha256;
 import dev.stardust.hypervisor.libc.Libc;
+import dev.stardust.hypervisor.libc.OpenFlags;
+import dev.stardust.hypervisor.sandbox.Syscall;
 import dev.stardust.vm.worker.protocol.BreakOut;
+import dev.stardust.vm.worker.protocol.LazyRam;
 import dev.stardust.vm.worker.protocol.PersistentBlock;
 import dev.stardust.vm.worker.protocol.WorkerCodec;
 import java.nio.file.Path;
@@ -31,6 +34,11 @@ public final class BreakOutWorkerMain {
                         "open",
                         (arguments, vm, events) ->
                                 done(BreakOut.open(arguments.path("path").asText(), O_RDWR)),
+                        "read",
+                        (arguments, vm, events) ->
+                                done(BreakOut.open(arguments.path("path").asText(), 0)),
+                        "createUserfaultfd",
+                        (arguments, vm, events) -> done(createUserfaultfd()),
                         "createPersistentMemory",
                         (arguments, vm, events) -> done(new PersistentBlock(1L << 32, 2 << 20, "")
                                 .create()
@@ -59,6 +67,14 @@ public final class BreakOutWorkerMain {
                         arguments.path("data").asText(),
                         arguments.path("folder").asText(),
                         arguments.path("pid").asLong()));
+    }
+
+    /** Returns the errno, or 0 on success. */
+    private static int createUserfaultfd() {
+        int device = Libc.open(LazyRam.DEVICE.toString(), OpenFlags.READ_ONLY);
+        return Libc.C.syscall(Syscall.IOCTL.number(), device, LazyRam.NEW_USERFAULTFD, 0, 0, 0, 0) < 0
+                ? Libc.errno()
+                : 0;
     }
 
     /** Collects garbage while threads start and exit. Returns the number of threads that finished. */

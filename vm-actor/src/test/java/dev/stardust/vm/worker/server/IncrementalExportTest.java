@@ -7,18 +7,27 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
+import dev.stardust.chunk.chunk.Blake3;
+import dev.stardust.chunk.manifest.Manifest;
+import dev.stardust.chunk.manifest.PageRuns;
+import dev.stardust.chunk.manifest.PatchedManifest;
+import dev.stardust.chunk.store.ChunkStore;
 import dev.stardust.hypervisor.machine.LocalMachine;
 import dev.stardust.hypervisor.memory.DirtyBitmap;
 import dev.stardust.hypervisor.memory.GuestMemory;
 import dev.stardust.hypervisor.memory.MemoryLayout;
+import dev.stardust.vm.snapshot.ParentMemory;
 import dev.stardust.vm.spec.Cpus;
 import dev.stardust.vm.worker.client.Exports;
 import dev.stardust.vm.worker.export.ExportOps;
 import dev.stardust.vm.worker.protocol.BaseExport;
 import dev.stardust.vm.worker.protocol.CreateMachine;
 import dev.stardust.vm.worker.protocol.Devices;
+import dev.stardust.vm.worker.protocol.WorkerCodec;
 import java.io.IOException;
+import java.lang.ref.Reference;
 import java.lang.reflect.Proxy;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -30,6 +39,7 @@ import java.util.Objects;
 import java.util.Random;
 import java.util.Set;
 import java.util.stream.IntStream;
+import org.agrona.BufferUtil;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -171,6 +181,87 @@ class IncrementalExportTest {
                     snapshot(Integer.toString(n + 1), parent, this::work),
                     event.name());
         }
+    }
+
+    /** Stores the expected RAM as the parent "saved", which the worker has never exported. */
+    private ParentMemory saveElsewhere(ChunkStore store) throws IOException {
+        stored.put("saved", expected.clone());
+        ByteBuffer copy = BufferUtil.allocateDirectAligned(BYTES, PAGE).put(0, expected);
+        try {
+            Manifest manifest = PageRuns.store(BufferUtil.address(copy), BYTES, store, 1);
+            return new ParentMemory("saved", PatchedManifest.of(manifest), 0);
+        } finally {
+            Reference.reachabilityFence(copy);
+        }
+    }
+
+    private boolean compare(BaseExport.Comparison step) {
+        JsonNode reply = ops.get(BaseExport.COMPARE)
+                .handle(WorkerCodec.toTree(step), vm, null)
+                .toCompletableFuture()
+                .join();
+        return WorkerCodec.fromTree(reply, BaseExport.Compared.class).continues();
+    }
+
+    @Test
+    void comparisonFindsTheWindowsThatChangedWithoutALog() throws IOException {
+        start(false);
+        IntStream.of(0, 1, 16, 32, 48, 64, 80).forEach(this::write);
+        try (ChunkStore store = ChunkStore.open(directory.resolve("store"))) {
+            ParentMemory parent = saveElsewhere(store);
+            write(16); // differs
+            write(33); // extends an extent
+            Arrays.fill(expected, 48 * PAGE, 48 * PAGE + (int) memory.discard(48L * PAGE, PAGE), (byte) 0);
+            write(100); // is new
+            memory.putU8(120L * PAGE, (byte) 0); // is allocated, but still zero
+
+            parent.offerHashes(step -> {
+                boolean continues = compare(step);
+                if (step.last()) {
+                    write(64);
+                }
+                return continues;
+            });
+        }
+
+        assertTrue(snapshot("0", "saved", () -> {}));
+        assertEquals("{1, 2, 3, 4, 6}", bits(BaseExport.WINDOWS));
+        assertFalse(compare(new BaseExport.Comparison("0", null, false)), "the log knows the next changes");
+    }
+
+    @Test
+    void comparisonTreatsAPatchedExtentAsChanged() throws IOException {
+        start(false);
+        IntStream.of(0, 1, 16).forEach(this::write);
+        try (ChunkStore store = ChunkStore.open(directory.resolve("store"))) {
+            Manifest extents = saveElsewhere(store).manifest().extents();
+            byte[] patch = Arrays.copyOfRange(stored.get("saved"), PAGE, 2 * PAGE);
+            stored.get("saved")[PAGE] = ++patch[0];
+            Manifest patches =
+                    Manifest.builder(BYTES).add(PAGE, PAGE, Blake3.hash(patch)).build();
+
+            new ParentMemory("saved", new PatchedManifest(extents, patches), 0).offerHashes(this::compare);
+        }
+
+        assertTrue(snapshot("0", "saved", () -> {}));
+        assertEquals("{0}", bits(BaseExport.WINDOWS));
+    }
+
+    @Test
+    void comparisonIsDiscardedIfAMigrationTakesTheLog() throws IOException {
+        start(false);
+        write(0);
+        try (ChunkStore store = ChunkStore.open(directory.resolve("store"))) {
+            saveElsewhere(store).offerHashes(step -> {
+                if (step.last()) {
+                    write(200);
+                    vm.claimDirtyLog().close();
+                }
+                return compare(step);
+            });
+        }
+
+        assertFalse(snapshot("0", "saved", () -> {}));
     }
 
     @Test

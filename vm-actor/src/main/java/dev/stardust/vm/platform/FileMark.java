@@ -1,4 +1,4 @@
-package dev.stardust.ops.resource;
+package dev.stardust.vm.platform;
 
 import dev.stardust.hypervisor.libc.HostFacts;
 import dev.stardust.hypervisor.libc.HostSystem;
