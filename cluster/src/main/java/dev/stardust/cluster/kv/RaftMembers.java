@@ -136,10 +136,8 @@ final class RaftMembers {
                 }
                 if (!next.has(host.selfId().toString())) {
                     // In Ratis 3.3, a leader that removes itself deadlocks with a write that arrives meanwhile.
-                    next.voters().stream()
-                            .filter(now.voters()::contains)
-                            .findFirst()
-                            .ifPresent(host::transferLeadership);
+                    // Any one of the other voters may be down.
+                    next.voters().stream().filter(now.voters()::contains).forEach(host::transferLeadership);
                 }
                 RaftClientReply reply = caller.setConfiguration(SetConfigurationRequest.Arguments.newBuilder()
                         .setMode(SetConfigurationRequest.Mode.COMPARE_AND_SET)

@@ -100,15 +100,20 @@ final class RaftServerSupervisor {
             if (cipher.isHostEncrypted()) {
                 RaftFileEncryption.run(settings.storageDir(), cipher);
             }
+            // Other peers may have joined since the last start.
+            RaftProperties current = RatisConfig.of(settings);
             fresh = RaftServer.newBuilder()
                     .setServerId(selfId())
                     // A joining node starts without peers. It neither votes nor stands for election until a leader
                     // sends it the log.
                     .setGroup(RaftGroup.valueOf(groupId, peers))
                     .setOption(RaftStorage.StartupOption.RECOVER)
-                    .setProperties(properties)
+                    .setProperties(current)
                     .setParameters(parameters)
-                    .setStateMachineRegistry(id -> new KvStateMachine(view, cipher, renewals))
+                    .setStateMachineRegistry(id -> {
+                        RatisConfig.shortenWaitAfterLostMajority(current, settings);
+                        return new KvStateMachine(view, cipher, renewals);
+                    })
                     .build();
             fresh.start();
             stopElectionTimerOfListener(fresh.getDivision(groupId));

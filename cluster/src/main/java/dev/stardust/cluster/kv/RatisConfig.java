@@ -40,6 +40,18 @@ final class RatisConfig {
         return p;
     }
 
+    /**
+     * Shortens the 10 s for which a leader that has lost its majority does not stand again. It may be the only voter with
+     * the whole log.
+     *
+     * <p>Ratis 3.3 also uses this setting as the JVM pause after which a leader steps down, even a sole voter. It reads
+     * that limit when it creates the server, and the wait after it has asked for the state machine. Call this in between,
+     * so that the limit keeps its default.
+     */
+    static void shortenWaitAfterLostMajority(RaftProperties p, RaftSettings settings) {
+        RaftServerConfigKeys.LeaderElection.setLeaderStepDownWaitTime(p, ms(4 * settings.electionTimeoutMs()));
+    }
+
     private static boolean isAlone(RaftSettings settings) {
         try {
             return StoredPeers.read(settings.storageDir(), settings.groupId())
@@ -65,10 +77,6 @@ final class RatisConfig {
         RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMin(p, ms(firstMs));
         RaftServerConfigKeys.Rpc.setFirstElectionTimeoutMax(p, ms(2 * firstMs));
         RaftServerConfigKeys.LeaderElection.setPreVote(p, true);
-        // By default, a leader that has lost its majority does not stand again for 10 s, although it may be the only
-        // voter
-        // with the whole log. A leader also steps down after a pause of this length, so it must not be too short.
-        RaftServerConfigKeys.LeaderElection.setLeaderStepDownWaitTime(p, ms(4 * timeoutMs));
         // By default the leader soon retries a dead peer only every 5 s. A returning peer should hear from the leader
         // before it starts an election.
         RaftServerConfigKeys.Log.Appender.setRetryPolicy(p, "1ms,10, " + timeoutMs / 4 + "ms,1000000000");
