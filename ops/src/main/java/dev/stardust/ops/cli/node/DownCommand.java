@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -28,6 +29,7 @@ import picocli.CommandLine.Mixin;
         footer = "stardust down")
 public final class DownCommand implements Callable<Integer> {
     private static final int LIST_TIMEOUT_S = 5;
+    private static final int REMOVE_TIMEOUT_S = 30;
 
     @Mixin
     private DataOption data;
@@ -39,7 +41,7 @@ public final class DownCommand implements Callable<Integer> {
         Closeable lock = Files.exists(node.data()) ? UpCommand.lock(node) : null;
         try (lock) {
             boolean running = node.isRunning();
-            List<String> vms = running ? runningVms(node) : List.of();
+            List<String> vms = running ? prepareStop(node) : List.of();
             node.stop(); // Also stops a service that systemd is about to restart.
             out.println(
                     running
@@ -53,25 +55,36 @@ public final class DownCommand implements Callable<Integer> {
         return 0;
     }
 
-    /** Returns no VMs if the node is stuck or misconfigured, because such a node must be stopped too. */
-    private static List<String> runningVms(BackgroundNode node) {
+    /**
+     * Removes the warm-up VM, and returns the VMs that keep running. Returns none if the node is stuck or misconfigured,
+     * because such a node must be stopped too.
+     */
+    private static List<String> prepareStop(BackgroundNode node) {
         ApiClient client;
         try {
             client = NodeStartup.client(node);
         } catch (IOException | CliException | IllegalArgumentException e) {
             return List.of();
         }
-        return CompletableFuture.supplyAsync(() -> {
-                    WarmUpVm.remove(client);
-                    String host = client.ask(Nodes.SELF, null).id();
-                    return Stream.of(client.ask(Vms.LIST, null))
-                            .filter(vm -> host.equals(vm.hostId())
-                                    && List.of("running", "paused").contains(vm.state()))
-                            .map(Vms.Vm::name)
-                            .toList();
-                })
-                .orTimeout(LIST_TIMEOUT_S, TimeUnit.SECONDS)
-                .exceptionally(failure -> List.of())
+        List<Vms.Vm> own = within(LIST_TIMEOUT_S, List.of(), () -> {
+            String host = client.ask(Nodes.SELF, null).id();
+            return Stream.of(client.ask(Vms.LIST, null))
+                    .filter(vm -> host.equals(vm.hostId()))
+                    .toList();
+        });
+        boolean removed = own.stream().anyMatch(vm -> vm.name().equals(WarmUpVm.NAME))
+                && within(REMOVE_TIMEOUT_S, false, () -> WarmUpVm.remove(client));
+        return own.stream()
+                .filter(vm -> List.of("running", "paused").contains(vm.state()))
+                .map(Vms.Vm::name)
+                .filter(name -> !removed || !name.equals(WarmUpVm.NAME))
+                .toList();
+    }
+
+    private static <T> T within(int timeoutS, T afterFailure, Supplier<T> request) {
+        return CompletableFuture.supplyAsync(request)
+                .orTimeout(timeoutS, TimeUnit.SECONDS)
+                .exceptionally(failure -> afterFailure)
                 .join();
     }
 }

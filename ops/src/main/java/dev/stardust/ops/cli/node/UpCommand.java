@@ -31,7 +31,7 @@ import picocli.CommandLine.Option;
         mixinStandardHelpOptions = true,
         description = {
             "Start Stardust on this machine.",
-            "Starts a node in the background, creates a one-host cluster and builds the image busybox. On a single host, it then boots that image once in the background, so that the first VM starts faster. Steps that are already done are skipped. The node's options are saved for the next 'up'; changing one restarts the node, but not its VMs. With --bind auto, the node listens on this machine's network address, so that other machines can join."
+            "Starts a node in the background, creates a one-host cluster and builds the image busybox. On a single host without VMs, it then boots that image once in the background, so that the first VM starts faster. Steps that are already done are skipped. The node's options are saved for the next 'up'; changing one restarts the node, but not its VMs. With --bind auto, the node listens on this machine's network address, so that other machines can join."
         },
         footer = {"stardust up", "stardust up --bind auto", "stardust up --join 10.0.0.1 --token TOKEN"})
 public final class UpCommand implements Callable<Integer> {

@@ -1,12 +1,12 @@
 package dev.stardust.ops.cli.node;
 
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.context.Jobs;
 import dev.stardust.ops.resource.Vms;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Stream;
 
 /**
  * The VM that {@code stardust up} runs in the background, so that the user's first VM finds a cached boot and a running
@@ -15,12 +15,13 @@ import java.util.stream.Stream;
 final class WarmUpVm {
     static final String NAME = "stardust-warm-up";
 
+    private static final int START_WAIT_S = 20;
+
     private WarmUpVm() {}
 
-    /** Returns once the guest has begun to boot, because a start in progress would outlast {@link #remove}. Returns false if
-     * the VM already exists. */
+    /** Returns once the guest boots. Returns false if the cluster has VMs, which may need the capacity. */
     static boolean start(ApiClient client) {
-        if (exists(client)) {
+        if (client.ask(Vms.LIST, null).length > 0) {
             return false;
         }
         // A cached boot fits only VMs with the same memory and networks, so these are the defaults of 'run'.
@@ -41,18 +42,26 @@ final class WarmUpVm {
         return true;
     }
 
-    /** Removes the VM if it exists. Without its node, a booting guest would wait forever. */
-    static void remove(ApiClient client) {
+    /**
+     * Removes the VM, because a booting guest would wait forever without its node. Returns false if it is a user's VM of
+     * the same name.
+     */
+    static boolean remove(ApiClient client) {
+        String path = "/vms/" + NAME;
         try {
-            if (exists(client) && client.get("/vms/" + NAME).path("remove").asBoolean()) {
-                client.tree(Vms.REMOVE, null, "force=true", NAME);
+            if (!client.get(path).path("remove").asBoolean()) {
+                return false;
             }
+            // The removal of a starting VM returns at once, and the node would stop before it has finished.
+            RetryPolicy.POLL
+                    .withinSeconds(START_WAIT_S)
+                    .await(() -> !client.get(path).path("state").asText().equals("starting"));
+            client.tree(Vms.REMOVE, null, "force=true", NAME);
         } catch (CliException e) {
-            // The cluster was faster, or removes the VM after the next 'up'.
+            if (e.exitCode() != CliException.NOT_FOUND) {
+                throw e;
+            }
         }
-    }
-
-    private static boolean exists(ApiClient client) {
-        return Stream.of(client.ask(Vms.LIST, null)).anyMatch(vm -> vm.name().equals(NAME));
+        return true;
     }
 }
