@@ -14,11 +14,13 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.LocalTime;
 import java.time.ZoneId;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CancellationException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.UnaryOperator;
@@ -39,6 +41,7 @@ final class BenchHosts {
     private static final int QUIET_WINDOWS = 3;
 
     private static final int QUIET_LIMIT_S = 120;
+    private static final Duration CALL_LIMIT = Duration.ofMinutes(3);
 
     private final LocalCluster cluster;
     private final Shell shell;
@@ -91,14 +94,31 @@ final class BenchHosts {
     }
 
     StardustClient client() {
-        return StardustClient.of(address(first()), tokenFile(first()));
+        return StardustClient.of(address(first()), tokenFile(first())).withTimeout(CALL_LIMIT);
+    }
+
+    /** After Ctrl-C, a command could start a node that nobody stops. */
+    void requireOpen() {
+        if (closed) {
+            throw new CancellationException("the benchmark was interrupted");
+        }
+    }
+
+    /** Copies the nodes' logs, which the teardown deletes. */
+    void copyLogs(Path target) throws IOException {
+        LocalCluster.deleteTree(Files.createDirectories(target));
+        Files.createDirectory(target);
+        for (Member host : members()) {
+            Path log = host.data().resolve("node.log");
+            if (Files.exists(log)) {
+                Files.copy(log, target.resolve(host.name() + ".log"));
+            }
+        }
     }
 
     /** Runs a shell command, and throws {@link ToolException} if it fails. */
     CommandResult type(String line) {
-        if (closed) { // After Ctrl-C, a command could start a node that nobody stops.
-            throw new IllegalStateException("the benchmark was interrupted");
-        }
+        requireOpen();
         try {
             CommandResult result = shell.type(line);
             if (result.code() != 0) {

@@ -24,8 +24,12 @@ enum ChangeScript {
     VM("vm.txt"),
     HOSTS("hosts.txt");
 
-    /** One line. Its number distinguishes it from equal lines. */
-    record Step(int number, String group, String text, boolean timed) {}
+    /**
+     * One line. Its number distinguishes it from equal lines.
+     *
+     * @param setsUp whether it precedes the first group
+     */
+    record Step(int number, String group, String text, boolean timed, boolean setsUp) {}
 
     private final String resource;
 
@@ -36,11 +40,13 @@ enum ChangeScript {
     List<Step> steps() {
         List<Step> steps = new ArrayList<>();
         String group = "";
+        boolean setsUp = true;
         for (String line : lines(resource)) {
             if (line.startsWith("[")) {
                 group = line.substring(1, line.length() - 1);
+                setsUp = false;
             } else {
-                steps.add(new Step(steps.size(), group, line.strip(), !line.startsWith(" ")));
+                steps.add(new Step(steps.size(), group, line.strip(), !line.startsWith(" "), setsUp));
             }
         }
         return steps;

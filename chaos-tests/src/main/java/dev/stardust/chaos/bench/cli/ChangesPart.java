@@ -7,14 +7,12 @@ import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.report.ReportTable;
 import dev.stardust.chaos.s3.S3Server;
 import dev.stardust.ops.cli.demo.LocalCluster.Member;
-import dev.stardust.ops.client.StardustException;
 import dev.stardust.ops.client.VmConfig;
 import dev.stardust.ops.tools.build.CloudKernel;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -62,21 +60,27 @@ final class ChangesPart {
             }
         }
         Map<Step, String> cluster = run(ChangeScript.CLUSTER, "bucket='" + bucket + "'", null);
-        Map<Step, String> small = runWithVm("small", SMALL_MIB, false);
-        Map<Step, String> large = runWithVm("large", SMALL_MIB + LARGE_DATA_MIB, true);
-        Map<Step, String> ofHosts = run(ChangeScript.HOSTS, "true", null);
-
         ReportTable vms = new ReportTable("command", "small VM, ms", "large VM, ms");
-        small.forEach((step, ms) -> vms.row("`" + step.text() + "`", ms, large.get(step)));
         ReportTable others = new ReportTable("command", "ms");
-        Stream.of(cluster, ofHosts)
-                .forEach(took -> took.forEach((step, ms) -> others.row("`" + step.text() + "`", ms)));
+        cluster.forEach((step, ms) -> others.row("`" + step.text() + "`", ms));
+        // The other scripts need the cluster.
+        if (!cluster.containsValue(ScriptRun.SKIPPED)) {
+            Map<Step, String> small = runWithVm("small", SMALL_MIB, false);
+            Map<Step, String> large = runWithVm("large", SMALL_MIB + LARGE_DATA_MIB, true);
+            small.forEach((step, ms) -> vms.row("`" + step.text() + "`", ms, large.get(step)));
+            run(ChangeScript.HOSTS, "true", null).forEach((step, ms) -> others.row("`" + step.text() + "`", ms));
+        }
         report.add(
                         "Each command ran once, on two hosts with TLS. The large VM has a volume and 1 GiB of data in memory,"
                                 + " and has been migrated. After a command that stops it, a snapshot restores its data.")
                 .add(vms)
                 .add(others);
         failures.forEach(failure -> report.add("Failed: " + failure));
+        if (!failures.isEmpty()) {
+            Path logs = Report.home().resolve("target/reports/bench-cli-logs");
+            hosts.copyLogs(logs);
+            report.add("The nodes' logs are in " + logs + ".");
+        }
         return failures.isEmpty();
     }
 
@@ -104,30 +108,16 @@ final class ChangesPart {
                 new ClientCalls(hosts.client(), vm, file, newVm));
     }
 
-    /** Returns the table cell of each timed step. A failure in a group does not stop the run, so that it shows them all. */
-    private Map<Step, String> run(ChangeScript script, String variables, ClientCalls calls) throws IOException {
-        Map<Step, String> cells = new LinkedHashMap<>();
-        for (Step step : script.steps()) {
-            if (!step.group().isEmpty() && !only.contains(step.group())) {
-                continue;
-            }
-            String cell;
-            try {
-                cell = Long.toString(time(step, variables, calls));
-            } catch (ToolException | StardustException e) {
-                if (step.group().isEmpty()) {
-                    throw e;
-                }
-                cell = "failed";
-                failures.add(step.text() + ": " + e.getMessage());
-                System.out.println(e.getMessage());
-            }
-            hosts.log(cell, (step.timed() ? "" : "    ") + step.text());
-            if (step.timed()) {
-                cells.put(step, cell);
-            }
-        }
-        return cells;
+    /** Returns the table cell of each timed step. */
+    private Map<Step, String> run(ChangeScript script, String variables, ClientCalls calls) {
+        ScriptRun run = ScriptRun.of(
+                script.steps().stream()
+                        .filter(step -> step.group().isEmpty() || only.contains(step.group()))
+                        .toList(),
+                step -> time(step, variables, calls),
+                hosts::log);
+        failures.addAll(run.failures());
+        return run.cells();
     }
 
     private long time(Step step, String variables, ClientCalls calls) throws IOException {
@@ -135,6 +125,7 @@ final class ChangesPart {
             return hosts.type(variables + "; " + (step.timed() ? "$it " : "") + step.text())
                     .ms();
         }
+        hosts.requireOpen();
         long startNs = System.nanoTime();
         calls.call(step.text().substring(ClientCalls.PREFIX.length()));
         return TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNs);

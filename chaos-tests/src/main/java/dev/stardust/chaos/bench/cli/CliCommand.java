@@ -6,6 +6,7 @@ import dev.stardust.chaos.ToolException;
 import dev.stardust.chaos.report.MachineDescription;
 import dev.stardust.chaos.report.Report;
 import dev.stardust.chaos.soak.Version;
+import dev.stardust.cluster.protocol.Causes;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.util.List;
@@ -68,7 +69,7 @@ public final class CliCommand implements Callable<Integer>, Need.Declared {
     }
 
     @Override
-    public Integer call() throws IOException {
+    public Integer call() {
         if (rounds < 1) {
             throw new ToolException(ToolException.USAGE, "--rounds must be at least 1, not " + rounds);
         }
@@ -92,6 +93,9 @@ public final class CliCommand implements Callable<Integer>, Need.Declared {
                     case RESUME -> new ResumePart(teardown).measure(rounds, report);
                     case CHANGES -> succeeded &= changes.measure(teardown, report);
                 }
+            } catch (ToolException | IOException e) {
+                report.add("Failed: the part " + part.name().toLowerCase(Locale.ROOT) + ": " + Causes.text(e));
+                succeeded = false;
             }
         }
         report.write(Report.home());

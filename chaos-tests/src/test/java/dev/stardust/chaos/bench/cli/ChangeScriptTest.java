@@ -47,6 +47,37 @@ class ChangeScriptTest {
                         .toList());
     }
 
+    @Test
+    void failureInAGroupKeepsAllOtherResults() {
+        ScriptRun run = failingAt("StardustClient.snapshotDeployment");
+        assertEquals(List.of("StardustClient.snapshotDeployment: broken"), run.failures());
+        assertEquals(
+                List.of(ScriptRun.FAILED),
+                run.cells().values().stream().filter(cell -> !cell.equals("7")).toList());
+        assertEquals(run.cells().keySet(), failingAt("deploy $vm.yaml").cells().keySet());
+    }
+
+    @Test
+    void failedSetupSkipsTheRestOfItsScript() {
+        assertEquals(
+                List.of("7", ScriptRun.FAILED, ScriptRun.SKIPPED),
+                failingAt("exec $vm true # after deploy").cells().values().stream()
+                        .distinct()
+                        .toList());
+    }
+
+    private static ScriptRun failingAt(String line) {
+        return ScriptRun.of(
+                ChangeScript.VM.steps(),
+                step -> {
+                    if (step.text().equals(line)) {
+                        throw new IllegalStateException("broken");
+                    }
+                    return 7;
+                },
+                (cell, text) -> {});
+    }
+
     private static boolean runs(String line, String operation) {
         return (line + " ").startsWith(operation + " ");
     }
