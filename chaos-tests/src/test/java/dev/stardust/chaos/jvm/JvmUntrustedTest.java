@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.ObjectMapper;
+import dev.stardust.chaos.ForgedBundle;
 import dev.stardust.chaos.Operator;
 import dev.stardust.hypervisor.sandbox.Landlock;
 import dev.stardust.ops.cli.demo.LocalCluster;
@@ -136,9 +137,7 @@ class JvmUntrustedTest {
 
         assertFalse(resumes("booted", "open", plain.toString()));
         assertTrue(resumes("confined", "safe", plain.toString()));
-        byte[] foreign = ForgedBundle.withoutLastChunk(Files.readAllBytes(plain));
-        user.type("run -d --name forged " + Files.write(files.resolve("forged.smolmachine"), foreign))
-                .refused(6, "chunk ", "is damaged");
+        assertRefused(withoutLastChunk(plain));
         assertRefusedOnceDamaged(plain);
         user.type("migrate confined --to open").refused(6, REASON, "--confine off");
         assertEquals("cached\n", user.shell("confined", "cat /cached"));
@@ -153,7 +152,18 @@ class JvmUntrustedTest {
 
         user.out("pack imported -o " + signed + sign);
         assertTrue(resumes("vouched", "open", signed.toString()));
+        assertRefused(withoutLastChunk(signed).signedWith(files.resolve("alice")));
         assertRefusedOnceDamaged(signed);
+    }
+
+    private static ForgedBundle withoutLastChunk(Path bundle) throws Exception {
+        return new ForgedBundle(Files.readAllBytes(bundle), Integer.MAX_VALUE);
+    }
+
+    private void assertRefused(ForgedBundle forged) throws Exception {
+        Path file = Files.write(files.resolve("forged.smolmachine"), forged.bytes());
+        user.type("run -d --name forged " + file).refused(6, "chunk ", "is damaged");
+        user.type("snapshot import --name forged " + file).refused(6, "chunk ", "is damaged");
     }
 
     /** The cluster has all chunks of the bundle, which has just run. */

@@ -7,6 +7,7 @@ import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.ForgedBundle;
 import dev.stardust.chaos.HostDevices;
 import dev.stardust.chaos.soak.DensityWalk;
 import dev.stardust.ops.cli.demo.GuestLog;
@@ -163,6 +164,11 @@ class LazyStartTest {
 
     /** The cluster has all chunks of the bundle, so nothing but the check keeps its VM from running. */
     private void assertOnlyATrustedVmStartsBeforeTheDamageIsFound(byte[] bundle, int damagedAt) throws Exception {
+        ForgedBundle forged = new ForgedBundle(bundle, damagedAt).signedWith(directory.resolve("alice"));
+        try (ThrottlingServer server = new ThrottlingServer(forged.bytes(), damagedAt)) {
+            server.letGo();
+            there("run", "--name", "trusted", server.address()).refused(6, "is damaged", "was removed");
+        }
         byte[] damaged = bundle.clone();
         damaged[damagedAt] ^= 1;
         try (ThrottlingServer server = new ThrottlingServer(damaged, damagedAt)) {
