@@ -28,19 +28,20 @@ final class IncomingDisks {
 
     private final MovingDisks disks;
     private final ResolvedSpec vm;
-    private final boolean postCopy;
+    /** The offered chunks, and after {@link #fetch} those that the disks start from. */
+    private final Map<Integer, DiskChunks> chunks;
+
+    private final Map<Integer, DiskChunks> withOptionalOverlay;
     private final CompletableFuture<?> cancelled = new CompletableFuture<>();
     private final ChunkFetch fetch;
     private final CopyTransfer copies;
     private final long startNs = System.nanoTime();
-    /** What the source has offered, and after {@link #fetch} the part of it that the disks start from. */
-    private volatile Map<Integer, DiskChunks> chunks;
 
     IncomingDisks(MovingDisks disks, ResolvedSpec vm, Attempt attempt, OfferFields offer) {
         this.disks = disks;
         this.vm = vm;
-        chunks = offer.diskChunks();
-        postCopy = offer.postCopy();
+        chunks = offer.chunks();
+        withOptionalOverlay = offer.withOptionalOverlay();
         fetch = disks.newFetch(offer.mibPerSecond(), cancelled);
         copies = disks.followCopies(Mirrors.namesOf(vm), attempt.id(), attempt.target(), offer.mibPerSecond());
         int own = vm.disks().size();
@@ -72,9 +73,7 @@ final class IncomingDisks {
 
     /** Fetches the chunks of the VM's own disks and of the volumes that it writes to. */
     void fetch() throws IOException {
-        if (!postCopy) { // Post-copy sends the disks before the pages to which their blocks could refer.
-            chunks = disks.chunksToFetch(vm, chunks);
-        }
+        chunks.putAll(disks.chunksToFetch(vm, withOptionalOverlay));
         for (int position = 0; position < vm.disks().size(); position++) {
             if (!chunks.containsKey(position)) {
                 disks.fetch(

@@ -4,8 +4,10 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.volume.DiskChunks;
 import dev.stardust.migration.core.MigrationOptions;
 import dev.stardust.migration.worker.MigrationOps;
+import dev.stardust.migration.worker.OfferedDisk;
 import dev.stardust.vm.state.Json;
 import java.util.Map;
+import java.util.TreeMap;
 
 /**
  * Fields that the source adds to the VM's spec in an offer.
@@ -15,9 +17,26 @@ import java.util.Map;
  * @param mibPerSecond the bandwidth limit, or 0
  * @param uptimeMs how long the VM has been in its state, or null. The hosts' clocks need not agree.
  */
-record OfferFields(Map<Integer, DiskChunks> diskChunks, int mibPerSecond, boolean postCopy, Long uptimeMs) {
+record OfferFields(Map<Integer, OfferedDisk> diskChunks, int mibPerSecond, boolean postCopy, Long uptimeMs) {
     static OfferFields in(String offer) {
         return Json.read(offer, OfferFields.class);
+    }
+
+    /**
+     * Returns the disks that the target may start without their overlays. Post-copy sends the disks before the pages to
+     * which their blocks could refer.
+     */
+    Map<Integer, DiskChunks> withOptionalOverlay() {
+        Map<Integer, DiskChunks> optional = chunks();
+        optional.keySet().removeIf(disk -> postCopy || !diskChunks.get(disk).optionalOverlay());
+        return optional;
+    }
+
+    /** Returns a new map with the chunks of all offered disks. */
+    Map<Integer, DiskChunks> chunks() {
+        Map<Integer, DiskChunks> chunks = new TreeMap<>();
+        diskChunks.forEach((position, disk) -> chunks.put(position, disk.chunks()));
+        return chunks;
     }
 
     static String withChunks(String offer, JsonNode chunks) {

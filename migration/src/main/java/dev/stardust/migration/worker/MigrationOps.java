@@ -62,7 +62,7 @@ public final class MigrationOps {
     /** Source: takes {@link Known}, the pages that the following rounds need not send. */
     public static final String SEND_KNOWN = "migration.send.known";
 
-    /** Source: takes no arguments, and returns the chunks of the writable disks by position. */
+    /** Source: takes no arguments, and returns an {@link OfferedDisk} for each writable disk, by position. */
     public static final String SEND_DISKS = "migration.send.disks";
 
     /** Source: takes {@link WarmUp}, and loads the code of a session while the target prepares. */

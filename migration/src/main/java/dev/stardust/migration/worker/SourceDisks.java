@@ -51,15 +51,16 @@ final class SourceDisks implements AutoCloseable {
     }
 
     /** Returns the chunks of the writable disks, by number. */
-    static Map<Integer, DiskChunks> chunksOf(List<BlockBackend> backends) {
-        Map<Integer, DiskChunks> chunks = new TreeMap<>();
+    static Map<Integer, OfferedDisk> chunksOf(List<BlockBackend> backends) {
+        Map<Integer, OfferedDisk> offered = new TreeMap<>();
         for (int i = 0; i < backends.size(); i++) {
             MachineDisk volume = writable(backends.get(i));
             if (volume != null) {
-                chunks.put(i, volume.transfer().chunks());
+                DiskChunks chunks = volume.transfer().chunks();
+                offered.put(i, new OfferedDisk(chunks.ground(), chunks.overlay(), true));
             }
         }
-        return chunks;
+        return offered;
     }
 
     /** Adds the blocks written since the last call, and returns the total number of pending blocks. */
