@@ -8,6 +8,7 @@ import dev.stardust.migration.page.PageEncoder;
 import dev.stardust.migration.page.PageRange;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
+import java.util.BitSet;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.LongConsumer;
@@ -42,6 +43,8 @@ final class SourceMemory {
 
     /** The pages that were written since the migration started, and not sent since. */
     private final DirtyBitmap dirty;
+
+    private final BitSet loadedSlices = new BitSet();
 
     private final AtomicReference<byte[]> free = new AtomicReference<>();
 
@@ -90,8 +93,8 @@ final class SourceMemory {
         boolean trustsLog = !machine.logsByHash();
         for (long from = 0; from < unsent.pages(); from += SLICE_PAGES) {
             dropFreePages(trustsLog);
-            machine.load(from, Math.min(SLICE_PAGES, unsent.pages() - from));
             forEachInSlice(unsent, from, page -> {
+                load(page);
                 unsent.clear(page);
                 dirty.set(page);
             });
@@ -99,6 +102,16 @@ final class SourceMemory {
                 dirty.clear(page);
                 encoder.page((int) page);
             });
+        }
+    }
+
+    /** Makes an unsent page readable. A request to the machine is slow, so it covers the page's whole slice. */
+    private void load(long page) {
+        int slice = (int) (page / SLICE_PAGES);
+        if (!loadedSlices.get(slice)) {
+            long first = (long) slice * SLICE_PAGES;
+            machine.load(first, Math.min(SLICE_PAGES, unsent.pages() - first));
+            loadedSlices.set(slice);
         }
     }
 
@@ -171,10 +184,8 @@ final class SourceMemory {
 
     /** A guest that clears the pages that it frees (init_on_free) relies on finding the zeros later. */
     private void dropRun(long first, long count) {
-        machine.load(first, count);
         for (long page = first; page < first + count; page++) {
-            long address = memory.address() + (page << DirtyBitmap.PAGE_SHIFT);
-            if (unsent.get(page) && !dirty.get(page) && !NativeBuffer.isZero(address, DirtyBitmap.PAGE_SIZE)) {
+            if (unsent.get(page) && !dirty.get(page) && !isZero(page)) {
                 unsent.clear(page);
                 encoder.untouched(1);
                 encoder.skip();
@@ -182,9 +193,17 @@ final class SourceMemory {
         }
     }
 
-    /** Sends the pages that {@link #collect} has found. */
+    private boolean isZero(long page) {
+        load(page);
+        return NativeBuffer.isZero(memory.address() + (page << DirtyBitmap.PAGE_SHIFT), DirtyBitmap.PAGE_SIZE);
+    }
+
+    /** Sends the pages that {@link #collect} has found, and those that no round has looked at yet. */
     void sendDirty() {
         if (!isPostCopy()) {
+            for (long page = unsent.nextSet(0); page >= 0; page = unsent.nextSet(page + 1)) {
+                load(page);
+            }
             unsent.drainInto(dirty);
             encoder.pages(dirty);
             dirty.clear();
