@@ -43,12 +43,18 @@ final class SnapshotAncestry {
                 .toList();
     }
 
-    /** Returns the memory of the latest snapshot in the VM's ancestry that has any, or an empty string. */
+    /**
+     * Returns the memory of the latest snapshot in the VM's ancestry that has any, or an empty string. A VM that has booted
+     * from another VM's disks never had that VM's memory, so its worker must not get the hashes or reuse the chunks.
+     */
     static String latestMemory(ClusterState state, String vm) {
-        Optional<SnapshotEntry> snapshot =
-                state.find(Kind.VMS, vm).map(VmEntry::at).flatMap(name -> state.find(Kind.SNAPSHOTS, name));
+        Optional<VmEntry> own = state.find(Kind.VMS, vm);
+        Optional<SnapshotEntry> snapshot = own.map(VmEntry::at).flatMap(name -> state.find(Kind.SNAPSHOTS, name));
         while (snapshot.isPresent() && !snapshot.get().ran()) {
-            snapshot = snapshot.map(SnapshotEntry::parent).flatMap(name -> state.find(Kind.SNAPSHOTS, name));
+            snapshot = snapshot.filter(
+                            entry -> entry.spec().isSameVm(own.orElseThrow().spec()))
+                    .map(SnapshotEntry::parent)
+                    .flatMap(name -> state.find(Kind.SNAPSHOTS, name));
         }
         return snapshot.map(entry -> entry.spec().memory()).orElse("");
     }

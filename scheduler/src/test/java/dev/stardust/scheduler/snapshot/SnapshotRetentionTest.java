@@ -192,6 +192,18 @@ final class SnapshotRetentionTest {
                 Optional.empty(), FailoverPlan.snapshotOf(apply(List.of(partial("memory", "newer", null))), "web"));
     }
 
+    @Test
+    void aVmSharesTheMemoryOfAnotherVmOnlyIfItHasStartedFromIt() {
+        VmEntry other = clusterState().vms().get("web").with(spec("other").named("copy"));
+        apply(List.of(partial("memory", "newer", "web-3"), partial("device", null, "memory")));
+
+        assertEquals(
+                "newer",
+                SnapshotAncestry.latestMemory(apply(List.of(Kind.VMS.put("copy", other.at("memory")))), "copy"));
+        assertEquals(
+                "", SnapshotAncestry.latestMemory(apply(List.of(Kind.VMS.put("copy", other.at("device")))), "copy"));
+    }
+
     private static Op partial(String type, String memory, String parent) {
         ResolvedSpec saved = spec("present").saved(List.of(), List.of(), memory, "state");
         return Kind.SNAPSHOTS.put(
