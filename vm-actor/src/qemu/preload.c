@@ -7,7 +7,7 @@
  * - The virtio-mem regions follow the boot RAM in the same file, but QEMU before 8.1 maps files only from their start. The whole file is
  *   mapped once, and the path REGION_PATH followed by an offset opens a window into that mapping.
  * - A guest can access a virtio-mem region even where nothing is plugged. Opening CLOSE_PATH makes all regions inaccessible, and
- *   opening OPEN_PATH undoes that (RegionAccess).
+ *   opening OPEN_PATH undoes that (RegionAccess). vhost.c does the same for virtiofsd.
  * - The DAX window consists of several files, but a memory backend has only one. WINDOW_PATH opens the files that STARDUST_WINDOW
  *   lists as one. With STARDUST_WINDOW_HERE and STARDUST_WINDOW_WANTED, they are loaded lazily. At the socket
  *   STARDUST_WINDOW_SOCKET, a container's shim can replace them with its own files.
@@ -31,6 +31,7 @@
 #include "../memory/replace.h"
 #include "../memory/window.h"
 #include "../network/link_local.h"
+#include "vhost.h"
 
 #include <arpa/inet.h>
 #include <dlfcn.h>
@@ -114,7 +115,9 @@ static int open_region(size_t offset) {
 
 /* Returns an empty file for QEMU to read. */
 static int protect_regions(bool accessible) {
-  return arrival_protect(ram + boot_bytes, ram_bytes - boot_bytes, accessible) < 0 ? -1 : memfd_create("stardust-empty", MFD_CLOEXEC);
+  if (arrival_protect(ram + boot_bytes, ram_bytes - boot_bytes, accessible) < 0) return -1;
+  (accessible ? vhost_open_regions : vhost_close_regions)();
+  return memfd_create("stardust-empty", MFD_CLOEXEC);
 }
 
 /* See Preload.KEEP_REGIONS. */
@@ -194,6 +197,7 @@ static void *map_ram(memory_mapper *real, void *at, size_t length, int protectio
   ram = mapped;
   boot_bytes = length;
   ram_bytes = bytes;
+  vhost_set_ram(ram, boot_bytes, ram_bytes);
   /* A copy of an empty file's page would allocate that page too. The worker finds the RAM by its first page, which stays. */
   int anonymous = MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED | MAP_NORESERVE;
   if (merges && !base && real(ram + PAGE_BYTES, bytes - PAGE_BYTES, protection, anonymous, -1, 0) == MAP_FAILED) return MAP_FAILED;
@@ -222,26 +226,7 @@ static void *map_by(const char *name, void *at, size_t length, int protection, i
 /* A region stays mapped when QEMU deletes its backend after a failed hotplug. */
 int munmap(void *at, size_t length) { return in_regions((uintptr_t)at) ? 0 : syscall(SYS_munmap, at, length); }
 
-/* From the vhost-user protocol. Both requests have a header and 8 more bytes before their regions. */
-enum { SET_MEM_TABLE = 5, ADD_MEM_REG = 37, VHOST_REGIONS_AT = 20 };
-struct __attribute__((packed)) vhost_region {
-  uint64_t guest_address, size, qemu_address, file_offset;
-};
-
-/* A vhost-user backend maps guest memory itself, so it needs each region's true offset. Only vhost-user sends descriptors. */
-ssize_t sendmsg(int fd, const struct msghdr *message, int flags) {
-  if (message->msg_controllen && message->msg_iovlen == 1 && message->msg_iov->iov_len > VHOST_REGIONS_AT) {
-    char *bytes = message->msg_iov->iov_base;
-    uint32_t request;
-    memcpy(&request, bytes, sizeof request);
-    struct vhost_region *regions = (struct vhost_region *)(bytes + VHOST_REGIONS_AT);
-    size_t count = (message->msg_iov->iov_len - VHOST_REGIONS_AT) / sizeof *regions;
-    for (size_t i = 0; (request == SET_MEM_TABLE || request == ADD_MEM_REG) && i < count; i++) {
-      if (in_regions(regions[i].qemu_address)) regions[i].file_offset = regions[i].qemu_address - (uintptr_t)ram;
-    }
-  }
-  return syscall(SYS_sendmsg, fd, message, flags);
-}
+ssize_t sendmsg(int fd, const struct msghdr *message, int flags) { return vhost_send(fd, message, flags); }
 
 void *mmap(void *at, size_t length, int access, int flags, int fd, off_t offset) {
   return map_by("mmap", at, length, access, flags, fd, offset);

@@ -111,6 +111,11 @@ class QemuHotplugTest {
         assertEquals(Phase.FAILED, vm.machine.statusNow().phase());
         vm.close();
 
+        vm = saved.restore(work, config, false);
+        readHostDirectoryIntoAddedMemory();
+        vm.close();
+
+        config.layout = ungrown;
         vm = saved.restore(work, config, true);
         vm.machine.startDirtyLog();
         resize(0, 256);
@@ -215,6 +220,10 @@ class QemuHotplugTest {
     @Test
     void hostDirectoryReadsIntoAddedMemory() throws Exception {
         vm = booted.restore(work, config, false);
+        readHostDirectoryIntoAddedMemory();
+    }
+
+    private void readHostDirectoryIntoAddedMemory() throws Exception {
         Path shared = Files.createDirectory(work.resolve("shared"));
         Path socket = vm.directory.resolve("fs.sock");
         Process daemon = new ProcessBuilder(
@@ -226,7 +235,9 @@ class QemuHotplugTest {
             attach(new dev.stardust.vm.spec.device.SharedDirectory("fs0", "fs.sock").ofQemu());
             assertTrue(vm.machine.logsByHash());
             vm.await("mount -t virtiofs fs0 /mnt");
+            assertEquals(HotplugMachine.BOOT_MIB, mappedRamMib(daemon), "the guest could write to unplugged memory");
             resize(0, 128);
+            assertEquals(HotplugMachine.BOOT_MIB + config.layout.headroomMib(), mappedRamMib(daemon));
             Files.copy(LabLinux.prepare(LabCache.ofUser()).busybox(), shared.resolve("file"));
             assertEquals("same", vm.shell("cmp /mnt/file /bin/busybox && echo same; umount /mnt"));
             assertTrue(dirtyAddedMib() >= 1);
@@ -236,6 +247,17 @@ class QemuHotplugTest {
         } finally {
             External.kill(daemon);
         }
+    }
+
+    /** Returns how far virtiofsd has mapped the RAM's file. It maps each region from the start of that file. */
+    private static long mappedRamMib(Process daemon) throws IOException {
+        long pid = daemon.children().findFirst().orElseThrow().pid();
+        return Files.readAllLines(Path.of("/proc/" + pid + "/maps")).stream()
+                .filter(line -> line.contains(" rw-s "))
+                .map(line -> line.split("[- ]"))
+                .mapToLong(range -> (Long.parseLong(range[1], 16) - Long.parseLong(range[0], 16)) >> 20)
+                .max()
+                .orElseThrow();
     }
 
     private void resize(int node, int mib) {

@@ -54,7 +54,8 @@ public final class BootHardware {
 
     /**
      * Adds the virtio-mem device to a VM that boots, because attaching it would take most of the first growth's time. The
-     * device is left out if a virtiofsd could write to its region for the guest, or if other NUMA nodes open the regions.
+     * device is left out if other NUMA nodes open the regions. It is also left out of a VM with host directories, which
+     * has no cached boot and would load the driver at each start.
      */
     public static ResolvedSpec readyToGrow(ResolvedSpec spec) {
         Hardware hardware = spec.extras().hardware();
