@@ -1,7 +1,9 @@
 package dev.stardust.vm.worker.client;
 
+import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.vm.platform.DataLayout;
 import dev.stardust.vm.platform.FileTree;
+import dev.stardust.vm.worker.mirror.CopyPaths;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
@@ -97,8 +99,8 @@ final class Placeholders {
     }
 
     /**
-     * Gives a spare worker access to a VM's directory and volumes, and deletes its other placeholders. No machine may
-     * use these directories. Does nothing if the worker has no sandbox.
+     * Gives a spare worker access to a VM's directory and volumes, and deletes its other placeholders. Fails if a
+     * machine or a command uses one of the volumes. Does nothing if the worker has no sandbox.
      *
      * @param volumes whether each volume's directory is writable
      */
@@ -112,11 +114,23 @@ final class Placeholders {
             Iterator<Path> writable = spare.writable().iterator();
             Iterator<Path> readOnly = spare.readOnly().iterator();
             for (Map.Entry<String, Boolean> volume : volumes.entrySet()) {
-                DirectorySwap.swap((volume.getValue() ? writable : readOnly).next(), Path.of(volume.getKey()));
+                swapVolume((volume.getValue() ? writable : readOnly).next(), Path.of(volume.getKey()));
             }
             DirectorySwap.swap(spare.vm(), Files.createDirectories(directory));
             FileTree.delete(spare.directory());
         });
+    }
+
+    /** The volume's lock keeps commands such as a snapshot from replacing its files during the swap. */
+    private static void swapVolume(Path placeholder, Path volume) throws IOException {
+        CopyPaths files = CopyPaths.in(volume);
+        try (NativeFile delta = NativeFile.openRead(files.delta())) {
+            // The node has the lock of a standby copy, but writes to it through another directory.
+            if (!files.isIncoming() && !delta.tryLock()) {
+                throw new IOException("volume " + volume.getFileName() + " is in use");
+            }
+            DirectorySwap.swap(placeholder, volume);
+        }
     }
 
     /** Gives a worker access to the directory of a VM that is not running. Does nothing if the worker has no sandbox. */

@@ -3,14 +3,18 @@ package dev.stardust.vm.worker.client;
 import static org.junit.jupiter.api.Assertions.assertDoesNotThrow;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.chunk.store.NativeFile;
+import dev.stardust.vm.worker.mirror.CopyPaths;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.BeforeEach;
@@ -81,6 +85,28 @@ class PlaceholdersTest {
         placeholders.keepOnly(Set.of());
         placeholders.revoke(vm, "w-1");
         assertEquals(List.of(), DirectorySwap.names(data.resolve("placeholders")));
+        assertVmIsWhole();
+    }
+
+    @Test
+    void aSpareGetsNoVolumeThatACommandHasLocked() throws IOException {
+        CopyPaths volume = CopyPaths.in(Files.createDirectories(data.resolve("volumes/db")));
+        Files.writeString(volume.delta(), "rows");
+        Map<String, Boolean> volumes = Map.of(volume.directory().toString(), true);
+        Object placeholder = Files.getAttribute(
+                placeholders.createForSpare("spare").writable().get(0), "unix:ino");
+
+        try (NativeFile command = NativeFile.openRead(volume.delta())) {
+            assertTrue(command.tryLockShared());
+            assertThrows(IOException.class, () -> placeholders.grantToSpare("spare", "a", volumes));
+            assertNotEquals(placeholder, Files.getAttribute(volume.directory(), "unix:ino"));
+
+            // The node keeps the standby copy of a migrating VM's volume open.
+            Files.createFile(volume.incoming());
+            placeholders.grantToSpare("spare", "a", volumes);
+        }
+        assertEquals(placeholder, Files.getAttribute(volume.directory(), "unix:ino"));
+        assertEquals("rows", Files.readString(volume.delta()));
         assertVmIsWhole();
     }
 
