@@ -28,12 +28,10 @@ public record DiskLayers(Path extents, Path delta, int ground, int top) {
     private static int highest(Path first, int limit) throws IOException {
         int highest = 0;
         String begin = first.getFileName() + ".";
-        try (DirectoryStream<Path> others = Files.newDirectoryStream(first.getParent(), begin + "*")) {
-            for (Path other : others) {
-                String number = other.getFileName().toString().substring(begin.length());
-                if (number.matches("[1-9][0-9]{0,8}") && Integer.parseInt(number) <= limit) {
-                    highest = Math.max(highest, Integer.parseInt(number));
-                }
+        for (Path other : DiskDirectory.list(first.getParent(), begin + "*")) {
+            String number = other.getFileName().toString().substring(begin.length());
+            if (number.matches("[1-9][0-9]{0,8}") && Integer.parseInt(number) <= limit) {
+                highest = Math.max(highest, Integer.parseInt(number));
             }
         }
         return highest;

@@ -8,7 +8,6 @@ import java.util.List;
 import java.util.Optional;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
 
 /**
  * Names the files of a disk's overlay: the sparse extent map of its deduplicated writes, which lies between the chunks
@@ -27,17 +26,16 @@ public record OverlayFiles(Path delta, int layer, int generation) {
             return List.of();
         }
         String name = disk.delta().getFileName().toString();
-        try (Stream<Path> files = Files.list(disk.delta().toAbsolutePath().getParent())) {
-            return files.map(file -> file.getFileName().toString())
-                    .filter(file -> file.startsWith(name))
-                    .map(file -> SUFFIX.matcher(file.substring(name.length())))
-                    .filter(Matcher::matches)
-                    .map(found -> new OverlayFiles(
-                            disk.delta(), Integer.parseInt(found.group(1)), Integer.parseInt(found.group(2))))
-                    .distinct()
-                    .sorted(Comparator.comparingInt(OverlayFiles::generation))
-                    .toList();
-        }
+        return DiskDirectory.list(disk.delta().toAbsolutePath().getParent()).stream()
+                .map(file -> file.getFileName().toString())
+                .filter(file -> file.startsWith(name))
+                .map(file -> SUFFIX.matcher(file.substring(name.length())))
+                .filter(Matcher::matches)
+                .map(found -> new OverlayFiles(
+                        disk.delta(), Integer.parseInt(found.group(1)), Integer.parseInt(found.group(2))))
+                .distinct()
+                .sorted(Comparator.comparingInt(OverlayFiles::generation))
+                .toList();
     }
 
     /** Returns the overlay that is part of the disk's content. */

@@ -5,6 +5,7 @@ import dev.stardust.chunk.store.NativeFile;
 import dev.stardust.chunk.store.file.SealedJson;
 import dev.stardust.chunk.store.file.TemporaryDirectory;
 import dev.stardust.chunk.store.file.Tool;
+import dev.stardust.chunk.volume.DiskDirectory;
 import dev.stardust.chunk.volume.lazy.LazyFile;
 import dev.stardust.vm.host.VmRecords;
 import dev.stardust.vm.host.VmState;
@@ -18,7 +19,6 @@ import dev.stardust.vm.spec.driver.DaxWindow;
 import dev.stardust.vm.state.SavedState;
 import dev.stardust.vm.worker.client.RemoteMachine;
 import java.io.IOException;
-import java.nio.file.DirectoryStream;
 import java.nio.file.Files;
 import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
@@ -209,12 +209,10 @@ public final class PlainFiles {
     }
 
     private static List<Path> list(Path directory, String glob) throws IOException {
-        List<Path> found = new ArrayList<>();
-        try (DirectoryStream<Path> entries = Files.newDirectoryStream(directory, glob)) {
-            entries.forEach(found::add);
-            return found;
+        try {
+            return new ArrayList<>(DiskDirectory.list(directory, glob));
         } catch (NoSuchFileException e) {
-            return found;
+            return new ArrayList<>();
         }
     }
 }

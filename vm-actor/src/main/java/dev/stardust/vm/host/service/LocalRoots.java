@@ -1,11 +1,11 @@
 package dev.stardust.vm.host.service;
 
+import dev.stardust.chunk.volume.DiskDirectory;
 import dev.stardust.chunk.volume.DiskExtension;
 import dev.stardust.chunk.volume.SharedMaps;
 import dev.stardust.vm.host.VmRecords;
 import dev.stardust.vm.platform.DataLayout;
 import dev.stardust.vm.state.Roots;
-import dev.stardust.vm.worker.client.DirectorySwap;
 import java.io.IOException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.NotDirectoryException;
@@ -60,7 +60,7 @@ public final class LocalRoots {
 
     private static List<Path> list(Path directory) throws IOException {
         try {
-            return DirectorySwap.files(directory);
+            return DiskDirectory.list(directory);
         } catch (NoSuchFileException | NotDirectoryException e) {
             return List.of();
         }

@@ -1,6 +1,7 @@
 package dev.stardust.vm.worker.client;
 
 import dev.stardust.chunk.store.NativeFile;
+import dev.stardust.chunk.volume.DiskDirectory;
 import dev.stardust.hypervisor.libc.Libc;
 import dev.stardust.hypervisor.libc.NativeException;
 import dev.stardust.vm.platform.FileTree;
@@ -21,9 +22,9 @@ import java.util.Optional;
 import java.util.stream.Stream;
 
 /**
- * Replaces the directory of a VM or volume with another directory that then has the same files. Landlock rules follow a directory
- * rather than its name, so this gives a running worker access to the VM, or ends that access. No machine may use the
- * directory meanwhile.
+ * Replaces the directory of a VM or volume with another directory that then has the same files. Landlock rules follow a
+ * directory rather than its name, so this gives a running worker access to the VM, or ends that access. No machine may
+ * use the directory meanwhile, and other threads list it with {@link DiskDirectory}.
  */
 public final class DirectorySwap {
     private static final int SYS_RENAMEAT2 = 316;
@@ -64,7 +65,10 @@ public final class DirectorySwap {
             throw new IOException(e.getMessage(), e);
         }
         try {
-            catchUp(other, vm, linked);
+            boolean changed = catchUp(other, vm, linked);
+            if (durable && changed) {
+                NativeFile.syncDirectory(vm); // The writer may have synced only the former directory.
+            }
             if (durable) {
                 NativeFile.syncDirectory(vm.getParent());
             }
@@ -92,11 +96,17 @@ public final class DirectorySwap {
         }
     }
 
-    /** Moves the subdirectories, and repeats what the node's background work has changed since the files were linked. */
-    private static void catchUp(Path former, Path vm, Map<Path, Object> linked) throws IOException {
+    /**
+     * Moves the subdirectories, and repeats what the node's background work has changed since the files were linked.
+     *
+     * @return whether a file has changed
+     */
+    private static boolean catchUp(Path former, Path vm, Map<Path, Object> linked) throws IOException {
+        boolean changed = false;
         Map<Path, Object> deleted = new HashMap<>(linked);
         for (Path name : names(former)) {
             if (!identity(former.resolve(name)).equals(Optional.ofNullable(deleted.remove(name)))) {
+                changed |= !Files.isDirectory(former.resolve(name), LinkOption.NOFOLLOW_LINKS);
                 try {
                     Files.move(former.resolve(name), vm.resolve(name), StandardCopyOption.ATOMIC_MOVE);
                 } catch (NoSuchFileException e) {
@@ -109,6 +119,7 @@ public final class DirectorySwap {
                 Files.deleteIfExists(vm.resolve(file.getKey()));
             }
         }
+        return changed || !deleted.isEmpty();
     }
 
     private static Optional<Object> identity(Path file) throws IOException {
@@ -117,17 +128,6 @@ public final class DirectorySwap {
                     .fileKey());
         } catch (NoSuchFileException deleted) {
             return Optional.empty();
-        }
-    }
-
-    /** Returns the files in the directory of a VM or volume. A plain listing misses files if a swap happens meanwhile. */
-    public static List<Path> files(Path directory) throws IOException {
-        while (true) {
-            Optional<Object> before = identity(directory);
-            List<Path> names = names(directory);
-            if (before.equals(identity(directory))) {
-                return names.stream().map(directory::resolve).toList();
-            }
         }
     }
 

@@ -1,9 +1,8 @@
 package dev.stardust.vm.worker.client;
 
+import dev.stardust.chunk.volume.DiskDirectory;
 import dev.stardust.vm.platform.DataLayout;
 import java.io.IOException;
-import java.nio.file.DirectoryStream;
-import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.NotDirectoryException;
 import java.nio.file.Path;
@@ -41,12 +40,10 @@ final class WorkerDisks {
     }
 
     private static List<Path> list(Path directory, String glob) throws IOException {
-        List<Path> files = new ArrayList<>();
-        try (DirectoryStream<Path> all = Files.newDirectoryStream(directory, glob)) {
-            all.forEach(files::add);
+        try {
+            return DiskDirectory.list(directory, glob);
         } catch (NoSuchFileException | NotDirectoryException e) {
-            // The VM or volume has just been removed.
+            return List.of(); // The VM or volume has just been removed.
         }
-        return files;
     }
 }
