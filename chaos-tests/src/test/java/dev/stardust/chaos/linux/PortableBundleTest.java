@@ -128,8 +128,10 @@ class PortableBundleTest {
         there("rm", "--force", "rival").ok();
         pair.remove("shop");
 
-        // The node does not read again the parts of this file that it already has.
         byte[] bytes = Files.readAllBytes(Path.of(file));
+        bytes[bytes.length / 10] ^= 1;
+        Files.write(Path.of(file), bytes);
+        there("run", file, "--name", "damaged").refused(6, "is damaged");
         bytes[bytes.length / 10] ^= 1;
         Files.write(Path.of(file), bytes);
         List<String> suggested =

@@ -310,7 +310,7 @@ class AgentSupervisorTest {
         assertEquals(
                 List.of(
                         AgentSupervisor.Do.SET_TIME,
-                        new AgentSupervisor.Report(new GuestStatus(true, "healthy", true, "", false))),
+                        new AgentSupervisor.Report(new GuestStatus(true, "healthy", true, "", true))),
                 guest.connected(130_000));
     }
 

@@ -188,6 +188,7 @@ class CopiedSettingsTest {
             entry("snapshots.how.withoutDisks", "only for single snapshots"),
             entry("snapshots.how.parent", "only for single snapshots"),
             entry("snapshots.how.patches", "the scheduler sets it for each snapshot"),
+            entry("snapshots.how.untracked", "only for the state that clones start from"),
             entry("snapshots.how.withoutVolumes", "only for backups"),
             entry("spec.base", "saved state"),
             entry("spec.memory", "saved state"),
