@@ -80,9 +80,10 @@ final class SourceDriver {
                                     known -> OfferFields.withUptime(offer, known.uptimeMs(System.currentTimeMillis())))
                             .orElse(offer)))
                     .thenApply(state::addedTo)
-                    .whenComplete((offer, failure) -> copies.workers.machine(vm).ifPresent(this::warmUp))
                     .whenComplete((offer, failure) -> {
-                        if (failure != null) {
+                        if (failure == null) {
+                            copies.workers.machine(vm).ifPresent(this::warmUp);
+                        } else {
                             copies.sleepAgain(vm, woken.remove(vm));
                         }
                     });

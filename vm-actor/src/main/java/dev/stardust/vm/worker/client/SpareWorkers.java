@@ -33,7 +33,7 @@ final class SpareWorkers {
     static final Duration LIFE = Duration.ofMinutes(10);
 
     /** How long a guest that has started to run has the CPUs for its first work, before its spare is replaced. */
-    static final Duration HEAD_START = Duration.ofMillis(500);
+    static final Duration HEAD_START = Duration.ofMillis(1_200);
 
     /** After a start within this time of another, the next is as likely to follow soon, and a head start would delay it. */
     static final Duration REPEAT = Duration.ofSeconds(2);
