@@ -237,7 +237,7 @@ class PortableRunTest {
         String here = "--host=" + pair.first().name();
         Path vms = pair.first().vmDirectory("handed").getParent();
         Set<String> ids = new HashSet<>();
-        // Only a VM that used a cached boot triggers a spare guest, and this may be the image's first boot.
+        // A VM that is removed before its boot has been saved triggers no spare guest.
         for (int run = 0; run < 2 || spares(vms, Files::isDirectory).isEmpty(); run++) {
             assertTrue(run < 10, "no spare guest was started");
             assertTrue(ids.add(pair.runOnQemu("--rm", here, "busybox", "sh", "-c", "touch /used; cat /etc/machine-id")

@@ -91,7 +91,7 @@ public final class SpareGuests<M> implements AutoCloseable {
     public CompletionStage<Optional<M>> take(PlacedVm vm) {
         Spare<M> spare;
         synchronized (this) {
-            served.put(vm.name(), vm);
+            expectLike(vm);
             spare = waiting.remove(Key.of(vm));
             if (spare != null && !spare.machine().isDone()) {
                 prepare(vm); // VMs arrive faster than one CPU can warm guests up.
@@ -109,6 +109,11 @@ public final class SpareGuests<M> implements AutoCloseable {
                             .thenCompose(ended -> machines.undoHandOver(vm.name()))
                             .thenApply(cleared -> Optional.empty());
                 });
+    }
+
+    /** Prepares a spare guest like this VM once the VM has left. */
+    public synchronized void expectLike(PlacedVm vm) {
+        served.put(vm.name(), vm);
     }
 
     /** Notes that a VM has left this host. If it was eligible for a spare guest, prepares one for the next such VM. */

@@ -74,6 +74,9 @@ final class ResumePart {
 
     void measure(int rounds, Report report) throws IOException {
         hosts.type("$it up $host1");
+        LocalCluster.await("the warm-up VM has been removed", FILL_MS, () -> hosts.type("$it ps -aq")
+                .out()
+                .isBlank());
         hosts.awaitQuiet();
         long firstRunMs = hosts.type("$it run --rm busybox true").ms();
         double idlePercent = idlePercent();

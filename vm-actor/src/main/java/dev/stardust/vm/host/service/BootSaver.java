@@ -90,8 +90,16 @@ public final class BootSaver implements GuestAgents.BootListener {
         CompletableFuture<Void> resumed = new CompletableFuture<>();
         // A VM has one snapshot at a time.
         start.kernelSaved.whenComplete(
-                (done, failure) -> save(start, start.keys.image(), spec.withVolumes(List.of()), resumed));
+                (done, failure) -> save(start, start.keys.image(), spec.withVolumes(List.of()), resumed)
+                        .thenRun(() -> reportToDriver(start.record, start.keys.image())));
         return resumed;
+    }
+
+    private void reportToDriver(VmRecord vm, String key) {
+        boots.cache()
+                .find(key)
+                .map(boot -> vm.withSpec(vm.spec().booted(key, boot.spec())))
+                .ifPresent(next -> host.drivers().of(next.spec()).cachedBootSaved(host.placed(next, null)));
     }
 
     /**

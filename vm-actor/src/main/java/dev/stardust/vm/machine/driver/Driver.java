@@ -36,6 +36,9 @@ public interface Driver extends AutoCloseable {
         return "";
     }
 
+    /** Notes that a VM has saved a cached boot. {@code next} is that VM as if it had resumed from the boot. */
+    default void cachedBootSaved(PlacedVm next) {}
+
     /** May start a spare machine for the next VM like {@code deletedVm}. */
     default void prepareSpare(String deletedVm) {}
 

@@ -8,6 +8,7 @@ import dev.stardust.vm.machine.SpareMachines;
 import dev.stardust.vm.spec.driver.DriverProfile;
 import dev.stardust.vm.spec.driver.QemuProfile;
 import dev.stardust.vm.state.ResolvedSpec;
+import dev.stardust.vm.state.StartSource;
 import dev.stardust.vm.state.StartSource.Restore;
 import dev.stardust.vm.worker.client.RemoteMachine;
 import java.util.Optional;
@@ -37,8 +38,19 @@ public final class QemuDriver extends HypervisorDriver {
 
     @Override
     protected CompletionStage<Optional<RemoteMachine>> takeSpare(PlacedVm vm, Restore source) {
+        return fitsSpare(vm, source) ? spares.take(vm) : CompletableFuture.completedStage(Optional.empty());
+    }
+
+    @Override
+    public void cachedBootSaved(PlacedVm next) {
+        if (StartSource.of(next.spec()) instanceof Restore source && fitsSpare(next, source)) {
+            spares.expectLike(next);
+        }
+    }
+
+    private boolean fitsSpare(PlacedVm vm, Restore source) {
         ResolvedSpec spec = vm.spec();
-        boolean eligible = source.isCachedBoot()
+        return source.isCachedBoot()
                 && !source.mountsDisks()
                 && node.hypervisors().emulates(spec)
                 && !spec.strict()
@@ -48,7 +60,6 @@ public final class QemuDriver extends HypervisorDriver {
                 && spec.clusterInterface().isEmpty()
                 && node.bootCache().isAutoRemoved(vm.spec())
                 && vm.permit().get() == null;
-        return eligible ? spares.take(vm) : CompletableFuture.completedStage(Optional.empty());
     }
 
     @Override
