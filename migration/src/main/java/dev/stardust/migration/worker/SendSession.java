@@ -62,6 +62,9 @@ final class SendSession {
     /** With more disk blocks than this for each page, the page cache holds less than half of them. */
     private static final int MAX_BLOCKS_PER_PAGE = 2;
 
+    /** Unmapping RAM takes 0.2 s per GiB in use. The delay moves that out of the machine's destruction. */
+    private static final long UNMAP_DELAY_MS = 1_000;
+
     private final HostedMachine vm;
     private final LocalMachine machine;
     private final String session;
@@ -348,6 +351,8 @@ final class SendSession {
         long beganNs = System.nanoTime();
         long bytesBefore = bytes();
         link.hurry(!replicated.isEmpty());
+        Runnable unpin = machine.memory().pin();
+        resources.add(() -> Background.shared().after("unmap", UNMAP_DELAY_MS, unpin));
         // Save the state first: that completes pending device and vCPU operations, which may write to memory and the
         // log.
         byte[] state = machine.pauseAndSave(paused, this::sendWrittenPages).bytes();

@@ -21,11 +21,14 @@ final class BackgroundCopies {
     private static final Logger LOG = LoggerFactory.getLogger(BackgroundCopies.class);
     private static final Queue<CompletableFuture<Void>> RUNNING = new ConcurrentLinkedQueue<>();
 
+    /** Leaves the CPUs to the machine's destruction, for which the migration does wait. */
+    private static final long DELAY_MS = 500;
+
     private BackgroundCopies() {}
 
     /** Creates and locks the file, and starts to write these pages to it. */
     static void start(Path file, GuestMemory memory, DirtyBitmap pages) throws IOException {
-        start(file, memory, pages, Background.shared().executor("cache-memory"));
+        start(file, memory, pages, Background.shared().delayed("cache-memory", DELAY_MS));
     }
 
     static void start(Path file, GuestMemory memory, DirtyBitmap pages, Executor executor) throws IOException {
