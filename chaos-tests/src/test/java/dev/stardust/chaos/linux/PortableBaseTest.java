@@ -49,7 +49,7 @@ class PortableBaseTest {
                         "--net",
                         "none",
                         "--memory",
-                        "128MiB",
+                        "144MiB", // No cached boot has this size, so the base and the boots are saved at once.
                         "--name",
                         "warm",
                         "--save-base",
@@ -62,7 +62,7 @@ class PortableBaseTest {
                         COUNT)
                 .ok()
                 .out();
-        assertTrue(printed.contains("base warmed saved: 128 MiB"), printed);
+        assertTrue(printed.contains("base warmed saved: 144 MiB"), printed);
         int saved = count("warm");
         Thread.sleep(AGE_MS);
         assertTrue(count("warm") > saved, "the saved VM must keep running");

@@ -51,8 +51,8 @@ public final class BootSaver implements GuestAgents.BootListener {
             ResolvedSpec spec = start.record.spec();
             ResolvedSpec withoutDisks =
                     spec.withSystem(List.of(), spec.linux(), null).withVolumes(List.of());
-            start.kernelSaved = save(start, start.keys.kernel(), withoutDisks, resumed)
-                    .thenCompose(saved -> saver.finished(vm.name()));
+            start.kernelSaved =
+                    save(start, start.keys.kernel(), withoutDisks, resumed).thenCompose(saved -> start.released);
         } else {
             if (start != null && boots.savesKernel(vm.name())) {
                 boots.neverSave(vm.name(), start.keys.kernel());
@@ -118,7 +118,7 @@ public final class BootSaver implements GuestAgents.BootListener {
         CompletionStage<Void> added = machine.isEmpty()
                 ? CompletableFuture.completedStage(null)
                 : stateCache
-                        .holding(() -> snapshot(start.record.withSpec(spec), machine.get(), resumed)
+                        .holding(() -> snapshot(start, start.record.withSpec(spec), machine.get(), resumed)
                                 .thenCompose(saved -> add(key, saved)))
                         // The waiting VMs read this node's copy of the cluster state.
                         .thenCompose(committed -> stateCache.current())
@@ -134,14 +134,16 @@ public final class BootSaver implements GuestAgents.BootListener {
     }
 
     private CompletionStage<VmSaver.Saved> snapshot(
-            VmRecord vm, RemoteMachine machine, CompletableFuture<Void> resumed) {
+            Start start, VmRecord vm, RemoteMachine machine, CompletableFuture<Void> resumed) {
         CompletableFuture<VmSaver.Saved> saved = new CompletableFuture<>();
         VmSaver.Moment hooks = VmSaver.Moment.now(() -> resumed.complete(null));
         host.submit(new HostActor.SaveBoot(
                 vm.name(),
                 missing -> saved.complete(VmSaver.Saved.failed(missing.message())),
                 machine,
-                () -> saver.save(vm, machine, hooks, SnapshotOptions.WHOLE),
+                // Any later, the snapshot in progress may be a base, which waits for the guest's command.
+                () -> saver.save(vm, machine, hooks, SnapshotOptions.WHOLE)
+                        .whenComplete((done, failure) -> start.released = saver.finished(vm.name())),
                 saved::complete));
         return saved;
     }

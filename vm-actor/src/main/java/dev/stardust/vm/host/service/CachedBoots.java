@@ -56,7 +56,7 @@ public final class CachedBoots {
     /** The kernel boots that cannot be saved, because their kernel has a built-in disk driver. */
     private final Set<String> impossible = ConcurrentHashMap.newKeySet();
 
-    /** One start of a VM. {@link BootSaver} records its progress in {@code saving} and {@code kernelSaved}. */
+    /** One start of a VM. {@link BootSaver} records its progress here. */
     static final class Start {
         final Keys keys;
         final Set<String> saving = ConcurrentHashMap.newKeySet();
@@ -71,6 +71,9 @@ public final class CachedBoots {
         volatile StartSource source;
 
         volatile CompletionStage<Void> kernelSaved = CompletableFuture.completedStage(null);
+
+        /** Completes when the snapshot of the latest boot has released the VM's disks. */
+        volatile CompletionStage<Void> released = CompletableFuture.completedStage(null);
 
         /** Whether the guest reads none of its volumes until its image boot is saved. */
         volatile boolean defersVolumes;
