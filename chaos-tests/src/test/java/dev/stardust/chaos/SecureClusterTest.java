@@ -96,6 +96,8 @@ class SecureClusterTest {
             LocalCluster.killHost(second);
             there.type("run --name more").refused(5, "no majority", "nothing was done");
             assertTrue(there.out("cluster status").contains("no majority of the voters is reachable"));
+            // The CLI requests this list before each change, so it must not wait for a majority.
+            assertTrue(there.get("/deployment-snapshots").isArray());
             there.await("/cluster/standing", "member", "false");
             there.type("run --name more").refused(5, "no majority", "cluster recover");
             assertTrue(there.out("ps").matches("(?s).*web +running.*"));

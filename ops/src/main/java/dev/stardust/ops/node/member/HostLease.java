@@ -170,6 +170,10 @@ final class HostLease implements Liveness {
 
     /** Releases the lease at shutdown, so that other hosts see this one as stopped and not as dead. */
     void release() throws InterruptedException {
+        if (isCutOff()) {
+            stopRenewing(); // No majority would confirm the release.
+            return;
+        }
         Op stopped = Kind.STOPPED.put(hostId, Long.toString(System.currentTimeMillis()));
         // The lease ends early, before any fencing timer has stopped a VM.
         Op unfenced = Kind.FENCED.put(hostId, false);

@@ -35,7 +35,7 @@ public record DeploymentSnapshotService(
     private static final int MAX_KEEP = 1_000;
 
     public CompletionStage<Snapshot[]> list() {
-        return stateCache.get().current().thenApply(state -> state.all(Kind.DEPLOYMENT_SNAPSHOTS).keySet().stream()
+        return stateCache.get().shown().thenApply(state -> state.all(Kind.DEPLOYMENT_SNAPSHOTS).keySet().stream()
                 .map(name -> view(state, name))
                 .sorted(Comparator.comparing(Snapshot::deployment).thenComparing(Snapshot::number))
                 .toArray(Snapshot[]::new));
