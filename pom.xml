@@ -184,6 +184,11 @@
         <version>${bouncycastle.version}</version>
       </dependency>
       <dependency>
+        <groupId>org.shredzone.acme4j</groupId>
+        <artifactId>acme4j-client</artifactId>
+        <version>4.0.0</version>
+      </dependency>
+      <dependency>
         <!-- The version that jackson-dataformat-yaml uses. -->
         <groupId>org.yaml</groupId>
         <artifactId>snakeyaml</artifactId>

@@ -204,7 +204,8 @@ final class TranslationTest {
                 new HealthCheck(List.of("/bin/sh", "-c", "pg_isready"), 30, 30, 3, 90, false),
                 db.workload().health());
         assertEquals(
-                new ClusterInterface(List.of("my-app-back"), List.of("store"), "my-app-", List.of(), List.of()),
+                new ClusterInterface(
+                        List.of("my-app-back"), List.of("store"), "my-app-", List.of(), List.of(), List.of()),
                 db.networks().get(0).cluster());
         assertEquals(
                 List.of(

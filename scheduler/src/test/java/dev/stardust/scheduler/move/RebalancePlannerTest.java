@@ -119,7 +119,7 @@ class RebalancePlannerTest {
         assertEquals(List.of("nat-idle"), moving(false));
         assertEquals(3, moving(true).size());
 
-        ClusterInterface member = new ClusterInterface(List.of("net"), null, null, null, null);
+        ClusterInterface member = new ClusterInterface(List.of("net"), null, null, null, null, List.of());
         ResolvedSpec.Nic inside = new ResolvedSpec.Nic(null, null, 0, 0, List.of(), null, member);
         start("to-peer", inside, Map.of("tcp_external_connections", 3L, "tcp_outgoing_connections", 0L));
         start("to-outside", inside, Map.of("tcp_external_connections", 1L, "tcp_outgoing_connections", 1L));

@@ -201,7 +201,7 @@ class SurgeMoveTest {
 
     @Test
     void theContainerKeepsRunningIfItsExtraReplicaExitsDuringTheConnectionDrain() {
-        ClusterInterface member = new ClusterInterface(List.of("shop"), List.of("web"), null, null, null);
+        ClusterInterface member = new ClusterInterface(List.of("shop"), List.of("web"), null, null, null, List.of());
         List<ResolvedSpec.Nic> nics = List.of(new ResolvedSpec.Nic(null, null, 0, 0, List.of(), null, member));
         for (int n = 1; n <= 2; n++) {
             VmEntry web = container("web-" + n);

@@ -98,6 +98,7 @@ public record CloneSettings(
                                 .toList(),
                         own.prefix(),
                         own.ports(),
-                        egress ? own.egress() : List.of()));
+                        egress ? own.egress() : List.of(),
+                        List.of()));
     }
 }

@@ -32,7 +32,7 @@ public final class FileServers {
             ClusterInterface.DEFAULT_MTU,
             0,
             List.of(),
-            new ClusterInterface(List.of(), List.of(), "", List.of(), List.of()));
+            new ClusterInterface(List.of(), List.of(), "", List.of(), List.of(), List.of()));
 
     private static final Workload SERVING = Workload.builder()
             .command(List.of(HealthCheck.BUILT_IN, "--serve-volume"))

@@ -96,7 +96,7 @@ final class NetworkFields {
                     .distinct()
                     .toList();
             ClusterInterface cluster =
-                    new ClusterInterface(List.copyOf(joined), names, file.prefix, clusterPorts, egress);
+                    new ClusterInterface(List.copyOf(joined), names, file.prefix, clusterPorts, egress, List.of());
             interfaces.add(0, new VmSpec.Network(null, null, clusterMtu, clusterMbits, List.of(), cluster));
         }
         if (interfaces.size() > VmLimits.MAX_NETWORKS) {

@@ -153,6 +153,10 @@ public final class Kind<T> {
     /** The members of the cluster network that take new connections. An entry outlasts a restart of the VM's node. */
     public static final Kind<Boolean> SERVING = json("serving/", Boolean.class);
 
+    public static final Kind<IngressEntry> INGRESS = json("ingress/", IngressEntry.class);
+    public static final Kind<RouteEntry> ROUTES = json("routes/", RouteEntry.class);
+    public static final Kind<CertificateEntry> CERTIFICATES = json("certificates/", CertificateEntry.class);
+
     /** Settings of the cluster: {@link #DEFAULT_KERNEL}, and each {@link ClusterSetting}. */
     public static final Kind<String> SETTINGS = json("settings/", String.class);
 
@@ -237,6 +241,9 @@ public final class Kind<T> {
             ADDRESS_SWAPS,
             ROUTERS,
             SERVING,
+            INGRESS,
+            ROUTES,
+            CERTIFICATES,
             SETTINGS);
 
     private final String prefix;

@@ -269,6 +269,6 @@ final class RenamedDeployment {
                                 ? ""
                                 : "expected " + ClusterInterface.NETWORK_RULE)
                 .keySet();
-        return new ClusterInterface(List.copyOf(joined), cluster.names(), name + "-", List.of(), List.of());
+        return new ClusterInterface(List.copyOf(joined), cluster.names(), name + "-", List.of(), List.of(), List.of());
     }
 }

@@ -115,6 +115,7 @@ class RenamedDeploymentTest {
                         List.of("www", "shop-web"),
                         "trial-",
                         PublishedPort.parse("127.0.0.1:20000:80"),
+                        List.of(),
                         List.of()),
                 web.spec().clusterInterface().orElseThrow());
         assertEquals(
@@ -145,7 +146,12 @@ class RenamedDeploymentTest {
                         .toList());
         assertEquals(
                 new ClusterInterface(
-                        List.of("trial-front"), List.of("www"), "trial-", PublishedPort.parse("8081:80"), null),
+                        List.of("trial-front"),
+                        List.of("www"),
+                        "trial-",
+                        PublishedPort.parse("8081:80"),
+                        null,
+                        List.of()),
                 file.get(1).networks().get(0).cluster());
     }
 
@@ -156,7 +162,7 @@ class RenamedDeploymentTest {
         BackupState copy = restoredAs("trial");
 
         assertEquals(
-                new ClusterInterface(List.of("trial-front"), List.of("www"), "trial-", List.of(), List.of()),
+                new ClusterInterface(List.of("trial-front"), List.of("www"), "trial-", List.of(), List.of(), List.of()),
                 copy.vms().get("trial-web").spec().clusterInterface().orElseThrow());
         assertEquals(
                 CONFINED, StoredFile.of(copy, "trial").revision().overrides().cloned());

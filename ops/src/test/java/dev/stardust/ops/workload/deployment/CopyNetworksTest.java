@@ -70,7 +70,7 @@ class CopyNetworksTest {
         List<ResolvedSpec.Nic> nics = copy(WEB, "copy", null);
 
         assertEquals(
-                new ClusterInterface(List.of("shop-n"), NONE, "shop-", List.of(), List.of("443")),
+                new ClusterInterface(List.of("shop-n"), NONE, "shop-", List.of(), List.of("443"), List.of()),
                 nics.get(0).cluster());
         assertEquals(snapshot(WEB).another("s", "copy").networks(), nics);
     }
@@ -102,7 +102,12 @@ class CopyNetworksTest {
     void portsAndAliasesAreAddedToTheOriginalsSettings() {
         assertEquals(
                 new ClusterInterface(
-                        List.of("shop-n"), List.of("canary"), "shop-", PublishedPort.parse("8081:80"), List.of("443")),
+                        List.of("shop-n"),
+                        List.of("canary"),
+                        "shop-",
+                        PublishedPort.parse("8081:80"),
+                        List.of("443"),
+                        List.of()),
                 settings(WEB, "{'networks': [{'ports': ['8081:80']}], 'aliases': ['canary']}"));
     }
 
@@ -111,7 +116,8 @@ class CopyNetworksTest {
         String other = "'networks': [{'type': 'cluster', 'name': 'test', 'limit': '9Mbit'}]";
         ResolvedSpec.Nic nic = copy(WEB, "copy", "{" + other + "}").get(0);
 
-        assertEquals(new ClusterInterface(List.of("test"), NONE, "", List.of(), List.of("443")), nic.cluster());
+        assertEquals(
+                new ClusterInterface(List.of("test"), NONE, "", List.of(), List.of("443"), List.of()), nic.cluster());
         assertEquals(List.of(1300, 9), List.of(nic.mtu(), nic.limitMbits()));
         assertEquals(NONE, settings(WEB, "{" + other + ", 'egress': 'none'}").egress());
     }
@@ -194,7 +200,7 @@ class CopyNetworksTest {
 
     @Test
     void aVmFromABundleGetsANetworkOfItsOwnName() throws BundleException {
-        ClusterInterface own = new ClusterInterface(List.of("copy"), NONE, "", List.of(), List.of("443"));
+        ClusterInterface own = new ClusterInterface(List.of("copy"), NONE, "", List.of(), List.of("443"), List.of());
 
         assertEquals(own, settings(bundled(), null));
         assertEquals(

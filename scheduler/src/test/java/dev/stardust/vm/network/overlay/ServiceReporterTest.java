@@ -27,7 +27,7 @@ class ServiceReporterTest {
         VmSpec spec = DeploymentSpec.parse("f", "{name: shop, vms: [{name: web}]}")
                 .vms()
                 .get(0);
-        ClusterInterface member = new ClusterInterface(List.of("shop"), null, null, null, null);
+        ClusterInterface member = new ClusterInterface(List.of("shop"), null, null, null, null, List.of());
         ResolvedSpec web = ResolvedSpec.of(spec, ClusterState.EMPTY, null)
                 .withNetworks(List.of(new ResolvedSpec.Nic(null, null, 0, 0, List.of(), null, member)));
         List<Op> entries = List.of(

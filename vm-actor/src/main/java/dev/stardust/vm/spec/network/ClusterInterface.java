@@ -2,6 +2,7 @@ package dev.stardust.vm.spec.network;
 
 import static dev.stardust.vm.platform.ProcessKind.NODE;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.platform.RunsIn;
@@ -18,10 +19,16 @@ import java.util.regex.Pattern;
  * @param names its DNS names besides the VM's own name: the name of its replica group, and its aliases
  * @param prefix the start of the VM's name and of its networks' names that DNS queries may omit; may be empty
  * @param egress the {@link EgressRule}s for traffic to the outside; null if all is allowed
+ * @param http the requests that the ingress passes to the VM
  */
 @RunsIn(NODE)
 public record ClusterInterface(
-        List<String> networks, List<String> names, String prefix, List<PublishedPort> ports, List<String> egress) {
+        List<String> networks,
+        List<String> names,
+        String prefix,
+        List<PublishedPort> ports,
+        List<String> egress,
+        @JsonInclude(JsonInclude.Include.NON_EMPTY) List<HttpRoute> http) {
     /** The tunnels between hosts need 130 bytes of an Ethernet packet. */
     public static final int DEFAULT_MTU = 1370;
 
@@ -38,6 +45,7 @@ public record ClusterInterface(
         names = names == null ? List.of() : List.copyOf(names);
         prefix = prefix == null ? "" : prefix;
         ports = ports == null ? List.of() : List.copyOf(ports);
+        http = http == null ? List.of() : List.copyOf(http);
         if (!networks.stream().allMatch(NETWORK.asMatchPredicate())
                 || !names.stream().allMatch(DNS_NAME.asMatchPredicate())) {
             throw new IllegalArgumentException("invalid name of a cluster network or an alias");
@@ -59,22 +67,22 @@ public record ClusterInterface(
                     ErrorCode.USAGE,
                     "cannot name a network after VM " + vm + ": choose another name for the VM, or name its network");
         }
-        return new ClusterInterface(joined, List.of(), prefix, List.of(), egress);
+        return new ClusterInterface(joined, List.of(), prefix, List.of(), egress, List.of());
     }
 
     /** Returns the settings of a VM that also answers to the names of {@code vm}, which has these settings. */
     public ClusterInterface standingInFor(String vm) {
-        return new ClusterInterface(networks, List.copyOf(namesOf(vm)), prefix, ports, egress);
+        return new ClusterInterface(networks, List.copyOf(namesOf(vm)), prefix, ports, egress, http);
     }
 
     /** Returns the settings without aliases and published ports. */
     public ClusterInterface withoutService() {
-        return new ClusterInterface(networks, List.of(), prefix, List.of(), egress);
+        return new ClusterInterface(networks, List.of(), prefix, List.of(), egress, List.of());
     }
 
     /** Returns the settings for a bundle, which name no network, alias or port of the cluster that runs it. */
     public ClusterInterface forBundle() {
-        return new ClusterInterface(List.of(), List.of(), "", List.of(), egress);
+        return new ClusterInterface(List.of(), List.of(), "", List.of(), egress, List.of());
     }
 
     /** Returns these settings for a copy. It keeps the original's egress rules unless it has its own. */
@@ -84,7 +92,8 @@ public record ClusterInterface(
                 names,
                 prefix.isEmpty() && networks.equals(original.networks) ? original.prefix : prefix,
                 ports,
-                egress == null ? original.egress : egress);
+                egress == null ? original.egress : egress,
+                http);
     }
 
     /** Returns the interface as {@code run --net} names it. A bundle's interface has no networks yet. */

@@ -32,7 +32,7 @@ class RouterPlanTest {
                 "vm-" + number,
                 FIRST + number,
                 host,
-                new ClusterInterface(List.of("shop"), null, null, published, null),
+                new ClusterInterface(List.of("shop"), null, null, published, null, List.of()),
                 service,
                 List.of(),
                 false,
@@ -83,7 +83,8 @@ class RouterPlanTest {
     @Test
     void aConfinedCloneNeverReachesItsHostGateway() {
         for (boolean confined : List.of(false, true)) {
-            ClusterInterface settings = new ClusterInterface(List.of("shop"), null, null, null, List.of("0.0.0.0/0"));
+            ClusterInterface settings =
+                    new ClusterInterface(List.of("shop"), null, null, null, List.of("0.0.0.0/0"), List.of());
             NetworkMember vm = new NetworkMember(
                     "web",
                     FIRST,

@@ -21,7 +21,8 @@ class ClusterNamesTest {
                 aliases.isEmpty() ? List.of() : List.of(aliases.split(" ")),
                 deployment.isEmpty() ? "" : deployment + "-",
                 null,
-                null);
+                null,
+                List.of());
         boolean inCopy = deployment.equals(CLONE);
         NetworkMember member = new NetworkMember(
                 vm,

@@ -51,7 +51,8 @@ class ResponderTest {
 
     private static NetworkMember member(
             String vm, int last, String prefix, String name, Service service, List<String> egress) {
-        ClusterInterface settings = new ClusterInterface(List.of(prefix + "shop"), List.of(name), prefix, null, egress);
+        ClusterInterface settings =
+                new ClusterInterface(List.of(prefix + "shop"), List.of(name), prefix, null, egress, List.of());
         return new NetworkMember(
                 vm,
                 Subnet.parseAddress("10.212.0." + last),
