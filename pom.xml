@@ -48,7 +48,7 @@
     <prometheus.version>1.3.10</prometheus.version>
     <pekko.version>1.7.0</pekko.version>
     <picocli.version>4.7.7</picocli.version>
-    <bouncycastle.version>1.80.2</bouncycastle.version>
+    <bouncycastle.version>1.83</bouncycastle.version>
     <ratis.version>3.3.0</ratis.version>
     <scala.bin>2.13</scala.bin>
     <scala.version>2.13.18</scala.version>
