@@ -12,8 +12,10 @@ import java.util.Optional;
  * @param thumbprint the ACME account key's thumbprint, with which every host answers HTTP-01 challenges; null without one
  * @param previews the domain below which clones get their names; null if they get none
  * @param trustedProxies the IPv4 ranges of the clients whose forwarding headers are kept
+ * @param acmeCa the CA certificates that verify the ACME server, as PEM; null for those of the system
  */
-public record IngressEntry(String acme, String email, String thumbprint, String previews, List<String> trustedProxies) {
+public record IngressEntry(
+        String acme, String email, String thumbprint, String previews, List<String> trustedProxies, String acmeCa) {
     public static final String NAME = "settings";
 
     public IngressEntry {

@@ -156,6 +156,8 @@ public final class Kind<T> {
     public static final Kind<IngressEntry> INGRESS = json("ingress/", IngressEntry.class);
     public static final Kind<RouteEntry> ROUTES = json("routes/", RouteEntry.class);
     public static final Kind<CertificateEntry> CERTIFICATES = json("certificates/", CertificateEntry.class);
+    public static final Kind<IssuerEntry> ISSUERS = json("issuers/", IssuerEntry.class);
+    public static final Kind<RenewalEntry> RENEWALS = json("renewals/", RenewalEntry.class);
 
     /** Settings of the cluster: {@link #DEFAULT_KERNEL}, and each {@link ClusterSetting}. */
     public static final Kind<String> SETTINGS = json("settings/", String.class);
@@ -244,6 +246,8 @@ public final class Kind<T> {
             INGRESS,
             ROUTES,
             CERTIFICATES,
+            ISSUERS,
+            RENEWALS,
             SETTINGS);
 
     private final String prefix;

@@ -84,6 +84,11 @@ public final class Roots {
             Kind.ADDRESS_SWAPS,
             Kind.ROUTERS,
             Kind.SERVING,
+            Kind.INGRESS,
+            Kind.ROUTES,
+            Kind.CERTIFICATES,
+            Kind.ISSUERS,
+            Kind.RENEWALS,
             Kind.SETTINGS);
 
     /** Receives one root, and the names under which it was added. */
