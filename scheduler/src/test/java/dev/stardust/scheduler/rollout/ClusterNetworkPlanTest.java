@@ -190,7 +190,8 @@ class ClusterNetworkPlanTest {
     void hostsThatCannotJoinAreSkippedAndExplained() {
         host("a", HostEntry.LEVEL, "the node does not run as root");
         host("b", HostEntry.LEVEL, null);
-        write(Kind.ROUTERS.put("b", new RouterEntry(0, null, 0, 0, null, "the subnet overlaps a route", null, false)));
+        write(Kind.ROUTERS.put(
+                "b", new RouterEntry(0, null, 0, 0, null, "the subnet overlaps a route", null, false, null)));
         String refusal =
                 assertThrows(ClusterException.class, () -> plan(FILE, null)).getMessage();
         assertTrue(refusal.contains("does not run as root"), refusal);

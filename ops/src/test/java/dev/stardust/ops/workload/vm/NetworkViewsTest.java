@@ -48,7 +48,7 @@ class NetworkViewsTest {
                 Kind.HOSTS.put("h", new HostEntry("alpha", address, 1024, 2, null, false, HostEntry.LEVEL)),
                 Kind.ALIVE.put("h", "boot"),
                 Kind.ROUTERS.put(
-                        "h", new RouterEntry(0, "192.0.2.1", 7704, 1500, "key", null, List.of("8080"), false))));
+                        "h", new RouterEntry(0, "192.0.2.1", 7704, 1500, "key", null, List.of("8080"), false, null))));
         return ClusterState.of(
                 KvState.EMPTY.apply(1, 1, new Txn("t", List.of(), ops)).state());
     }

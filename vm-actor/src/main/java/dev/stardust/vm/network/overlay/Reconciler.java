@@ -221,7 +221,8 @@ final class Reconciler {
                 publicKey,
                 why,
                 List.copyOf(busyPorts.keySet()),
-                tunnelProblem != null);
+                tunnelProblem != null,
+                null);
     }
 
     /** Stores this host's entry. The first one has no address, and only claims a slot. */
@@ -244,7 +245,8 @@ final class Reconciler {
                                         now.publicKey(),
                                         now.problem(),
                                         now.busyPorts(),
-                                        now.lacksTunnel())))
+                                        now.lacksTunnel(),
+                                        now.proxy())))
                 .thenCompose(written -> stateCache.current())
                 .toCompletableFuture();
     }

@@ -23,7 +23,7 @@ class RouterPlanTest {
     private static final String TO_B = "via 10.212.224.4 dev tunnel onlink";
 
     private static RouterEntry router(int slot, String key) {
-        return new RouterEntry(slot, "192.0.2." + (slot + 1), 7704, 1500 - slot, key, null, List.of(), false);
+        return new RouterEntry(slot, "192.0.2." + (slot + 1), 7704, 1500 - slot, key, null, List.of(), false, null);
     }
 
     private static NetworkMember vm(int number, String host, Service service, String ports) {
