@@ -6,9 +6,11 @@ import java.net.HttpURLConnection;
 import java.net.InetSocketAddress;
 import java.net.PasswordAuthentication;
 import java.net.Proxy;
+import java.net.ProxySelector;
 import java.net.URI;
 import java.net.URLDecoder;
 import java.net.UnknownHostException;
+import java.net.http.HttpClient;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
 import java.util.regex.Matcher;
@@ -84,6 +86,20 @@ final class HttpProxy {
             throw failure(target, e);
         } finally {
             mayAuthenticate.remove();
+        }
+    }
+
+    void configure(HttpClient.Builder client) {
+        client.proxy(ProxySelector.of(address));
+        if (user != null) {
+            client.authenticator(new Authenticator() {
+                @Override
+                protected PasswordAuthentication getPasswordAuthentication() {
+                    return getRequestorType() == RequestorType.PROXY
+                            ? new PasswordAuthentication(user, password.toCharArray())
+                            : null;
+                }
+            });
         }
     }
 

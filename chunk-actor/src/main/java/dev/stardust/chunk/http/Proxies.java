@@ -6,6 +6,7 @@ import java.net.HttpURLConnection;
 import java.net.InetAddress;
 import java.net.Proxy;
 import java.net.URI;
+import java.net.http.HttpClient;
 import java.util.HashMap;
 import java.util.Locale;
 import java.util.Map;
@@ -111,6 +112,15 @@ public final class Proxies {
         request.configure(http);
         http.connect();
         return http;
+    }
+
+    /** Makes a client for one server use that server's proxy. */
+    public void configure(HttpClient.Builder client, URI target) throws ConnectionSetupException {
+        if (isProxied(target)) {
+            proxyFor(target).configure(client);
+        } else if (variableFor(target) != null) {
+            client.proxy(HttpClient.Builder.NO_PROXY);
+        }
     }
 
     /** Returns the status of the response, or fails if the proxy answered in the server's place to ask for credentials. */

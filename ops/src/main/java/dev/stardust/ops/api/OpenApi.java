@@ -19,6 +19,7 @@ import dev.stardust.ops.resource.EventStream;
 import dev.stardust.ops.resource.GuestGc;
 import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Images;
+import dev.stardust.ops.resource.Ingress;
 import dev.stardust.ops.resource.Memories;
 import dev.stardust.ops.resource.Moves;
 import dev.stardust.ops.resource.Networks;
@@ -71,6 +72,7 @@ final class OpenApi {
             Tiers.class,
             Guests.class,
             Images.class,
+            Ingress.class,
             Memories.class,
             Networks.class,
             Secrets.class,

@@ -1,6 +1,7 @@
 package dev.stardust.vm.state;
 
 import dev.stardust.cluster.security.KeyWrapper;
+import dev.stardust.cluster.security.keys.KeyEntries;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 
@@ -9,6 +10,9 @@ import java.nio.charset.StandardCharsets;
  * {@link CertificateEntry}. Methods block.
  */
 public record CertificateKeys(KeyWrapper keys) {
+    private static final String CLUSTER_KEY_ID =
+            KeyEntries.ID.substring(Kind.SETTINGS.key("").length());
+
     public String encrypt(String id, String pem) throws IOException {
         return keys.wrap(pem.getBytes(StandardCharsets.US_ASCII), context(id));
     }
@@ -20,6 +24,13 @@ public record CertificateKeys(KeyWrapper keys) {
      */
     public String decrypt(String id, String encrypted) throws IOException {
         return new String(keys.unwrap(encrypted, context(id)), StandardCharsets.US_ASCII);
+    }
+
+    /** Returns whether a key was encrypted with a cluster key that has since been reset. */
+    public static boolean isLost(ClusterState state, String encrypted) {
+        return state.find(Kind.SETTINGS, CLUSTER_KEY_ID)
+                .filter(id -> encrypted.startsWith(id + ":"))
+                .isEmpty();
     }
 
     private static String context(String id) {

@@ -22,6 +22,10 @@ public record IngressEntry(
         trustedProxies = List.copyOf(trustedProxies);
     }
 
+    public IngressEntry withThumbprint(String next) {
+        return new IngressEntry(acme, email, next, previews, trustedProxies, acmeCa);
+    }
+
     /** Returns the settings, or empty if the ingress is disabled. */
     public static Optional<IngressEntry> of(ClusterState state) {
         return state.find(Kind.INGRESS, NAME);

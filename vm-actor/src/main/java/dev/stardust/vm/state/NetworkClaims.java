@@ -151,6 +151,16 @@ public final class NetworkClaims {
         return claims.change(result);
     }
 
+    /** Returns a transaction that also fails if a deploy has claimed ports meanwhile, and that makes such a deploy decide again. */
+    public static <T> Change<T> exclusive(ClusterState clusterState, Change<T> change) {
+        NetworkClaims claims = new NetworkClaims(clusterState);
+        claims.ops.addAll(change.then());
+        Change<T> claimed = claims.change(change.answer());
+        List<Compare> when = new ArrayList<>(change.when());
+        when.addAll(claimed.when());
+        return new Change<>(when, claimed.then(), change.answer());
+    }
+
     private static String some(List<String> vms) {
         return vms.size() == 1 ? "the member " + vms.get(0) : vms.size() + " members, such as " + vms.get(0);
     }

@@ -7,9 +7,9 @@ package dev.stardust.vm.state;
  * @param order the open ACME order, or null
  * @param failure the last failure since a certificate was issued, or null
  * @param advice the CA's renewal information for the present certificate, or null
- * @param unusedSinceMs since when the certificate has not been served; 0 while it is served
+ * @param issuedMs when the leader stored the present certificate; 0 if a renewal may follow at once
  */
-public record RenewalEntry(Order order, Failure failure, Advice advice, long unusedSinceMs) {
+public record RenewalEntry(Order order, Failure failure, Advice advice, long issuedMs) {
     public static final RenewalEntry NONE = new RenewalEntry(null, null, null, 0);
 
     /**
@@ -38,18 +38,14 @@ public record RenewalEntry(Order order, Failure failure, Advice advice, long unu
     public record Advice(long renewMs, long refreshMs) {}
 
     public RenewalEntry withOrder(Order next) {
-        return new RenewalEntry(next, failure, advice, unusedSinceMs);
+        return new RenewalEntry(next, failure, advice, issuedMs);
     }
 
     public RenewalEntry withFailure(Failure next) {
-        return new RenewalEntry(order, next, advice, unusedSinceMs);
+        return new RenewalEntry(order, next, advice, issuedMs);
     }
 
     public RenewalEntry withAdvice(Advice next) {
-        return new RenewalEntry(order, failure, next, unusedSinceMs);
-    }
-
-    public RenewalEntry unusedSince(long ms) {
-        return new RenewalEntry(order, failure, advice, ms);
+        return new RenewalEntry(order, failure, next, issuedMs);
     }
 }

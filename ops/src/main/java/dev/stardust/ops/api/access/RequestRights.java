@@ -11,6 +11,7 @@ import dev.stardust.ops.resource.Dashboard;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Images;
+import dev.stardust.ops.resource.Ingress;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Operation;
@@ -74,6 +75,7 @@ final class RequestRights {
             Usage.GET,
             Usage.FILE_SYSTEMS,
             Upkeep.SETTINGS,
+            Ingress.AUTHORITY,
             Images.LIST,
             Images.INSPECT,
             Images.SEEK,

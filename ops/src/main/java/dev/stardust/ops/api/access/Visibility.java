@@ -11,6 +11,7 @@ import dev.stardust.ops.resource.DeploymentSnapshots;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.EventStream;
 import dev.stardust.ops.resource.Images;
+import dev.stardust.ops.resource.Ingress;
 import dev.stardust.ops.resource.Networks;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Operation;
@@ -54,6 +55,7 @@ final class Visibility {
     static boolean isFiltered(Operation<?, ?> operation) {
         return LISTS.containsKey(operation)
                 || operation.equals(Dashboard.OVERVIEW)
+                || operation.equals(Ingress.STATUS)
                 || operation.equals(Upkeep.EVENTS)
                 || operation.equals(Upkeep.EVENT_STREAM);
     }
@@ -90,6 +92,20 @@ final class Visibility {
                     all.vms().stream().filter(vm -> caller.covers(vm.name())).toList(),
                     all.moves().stream()
                             .filter(move -> caller.covers(move.vm()))
+                            .toList());
+        }
+        if (response instanceof Ingress.Status all) {
+            return new Ingress.Status(
+                    all.enabled(),
+                    all.acme(),
+                    null,
+                    all.previews(),
+                    all.trustedProxies(),
+                    all.routes().stream()
+                            .filter(route -> caller.covers(route.deployment()))
+                            .toList(),
+                    all.problems().stream()
+                            .filter(problem -> problem.deployment() == null || caller.covers(problem.deployment()))
                             .toList());
         }
         if (LISTS.containsKey(operation)) {

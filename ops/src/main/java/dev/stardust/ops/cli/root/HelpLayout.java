@@ -37,7 +37,7 @@ final class HelpLayout {
             new Group("Manage images and storage", "image kernel secure-boot volume tier files df prune"),
             new Group(
                     "Deploy and operate a cluster",
-                    "node cluster network deploy plan validate convert deployment secret migrate drain rebalance"),
+                    "node cluster network ingress deploy plan validate convert deployment secret migrate drain rebalance"),
             new Group("Share a cluster", "token login context whoami audit"));
 
     /** These groups affect only the help. Picocli's argument groups would also change the parsing. */

@@ -36,6 +36,7 @@ import dev.stardust.ops.cli.image.KernelCommand;
 import dev.stardust.ops.cli.image.SecureBootCommand;
 import dev.stardust.ops.cli.move.DrainCommand;
 import dev.stardust.ops.cli.move.MigrateCommand;
+import dev.stardust.ops.cli.network.IngressCommand;
 import dev.stardust.ops.cli.network.NetworkCommand;
 import dev.stardust.ops.cli.network.PortCommand;
 import dev.stardust.ops.cli.node.DoctorCommand;
@@ -186,6 +187,7 @@ public final class RootCommand {
         all.put("secure-boot", SecureBootCommand.class);
         all.put("volume", VolumeCommand.class);
         all.put("network", NetworkCommand.class);
+        all.put("ingress", IngressCommand.class);
         all.put("files", FilesCommand.class);
         all.put("base", BaseCommand.class);
         all.put("snapshot", SnapshotCommand.class);

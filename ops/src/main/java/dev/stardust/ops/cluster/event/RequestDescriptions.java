@@ -11,6 +11,7 @@ import dev.stardust.ops.resource.Encryption;
 import dev.stardust.ops.resource.GuestGc;
 import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Images;
+import dev.stardust.ops.resource.Ingress;
 import dev.stardust.ops.resource.Memories;
 import dev.stardust.ops.resource.Moves;
 import dev.stardust.ops.resource.Networks;
@@ -82,6 +83,11 @@ public final class RequestDescriptions {
             Map.entry(Images.REMOVE_KERNEL, "remove kernel %s"),
             Map.entry(Images.SAVE_BASE, "save base %s"),
             Map.entry(Images.REMOVE_BASE, "remove base %s"),
+            Map.entry(Ingress.ENABLE, "enable the ingress"),
+            Map.entry(Ingress.DISABLE, "disable the ingress"),
+            Map.entry(Ingress.ADD_CERTIFICATE, "add a certificate to the ingress"),
+            Map.entry(Ingress.RENEW_CERTIFICATE, "renew certificate %s"),
+            Map.entry(Ingress.REMOVE_CERTIFICATE, "remove certificate %s"),
             Map.entry(Networks.REMOVE, "remove network %s"),
             Map.entry(Nodes.INIT, "create a cluster"),
             Map.entry(Nodes.JOIN, "join a cluster"),

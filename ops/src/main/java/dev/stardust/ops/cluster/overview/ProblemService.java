@@ -12,6 +12,7 @@ import dev.stardust.ops.cluster.status.StatusChecks;
 import dev.stardust.ops.host.Liveness;
 import dev.stardust.ops.resource.Checks.Finding;
 import dev.stardust.ops.resource.Deployments;
+import dev.stardust.ops.resource.Ingress;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Operation;
 import dev.stardust.ops.resource.Usage;
@@ -33,7 +34,7 @@ import java.util.function.Supplier;
 public final class ProblemService {
     /** A limited token sees only its own items of these lists, and no other check. */
     private static final Set<Operation<?, ?>> FOR_LIMITED =
-            Set.of(Nodes.HOSTS, Vms.LIST, Deployments.LIST, Volumes.LIST, Usage.FILE_SYSTEMS);
+            Set.of(Nodes.HOSTS, Vms.LIST, Deployments.LIST, Volumes.LIST, Usage.FILE_SYSTEMS, Ingress.STATUS);
 
     /** Measures every disk of the cluster, which is too slow for a page that asks repeatedly. */
     private static final Operation<?, ?> TOO_SLOW = Usage.GET;

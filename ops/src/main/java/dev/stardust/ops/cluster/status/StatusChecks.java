@@ -6,6 +6,7 @@ import dev.stardust.ops.resource.Checks.Finding;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Encryption;
 import dev.stardust.ops.resource.Images;
+import dev.stardust.ops.resource.Ingress;
 import dev.stardust.ops.resource.Nodes;
 import dev.stardust.ops.resource.Operation;
 import dev.stardust.ops.resource.Tiers;
@@ -79,6 +80,9 @@ public final class StatusChecks {
         checks.check("deployments", "deployment ls", Deployments.LIST, checks::deployments);
         checks.check("volumes", "volume ls", Volumes.LIST, checks::volumes);
         checks.check("space", "volume ls", Usage.FILE_SYSTEMS, checks::fileSystems);
+        checks.check("ingress", "ingress ls", Ingress.STATUS, status -> status.problems().stream()
+                .filter(problem -> problem.deployment() == null || api.shows(problem.deployment()))
+                .map(problem -> new Problem(problem.message(), problem.fix())));
         checks.check("tiers", "tier status", Tiers.STATUS, checks::tiers);
         checks.check("buckets", "cluster buckets ls", Buckets.LIST, StatusChecks::buckets);
         checks.check("encryption", "cluster encrypt --status", Encryption.STATUS, checks::encryption);

@@ -3,6 +3,7 @@ package dev.stardust.ops.node.member;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.kv.RaftKvStore;
+import dev.stardust.ops.cluster.ingress.CertificateManager;
 import dev.stardust.ops.host.disk.LargerDisks;
 import dev.stardust.ops.host.store.RingReconciler;
 import dev.stardust.scheduler.collect.Collector;
@@ -11,6 +12,7 @@ import dev.stardust.scheduler.host.Fence;
 import dev.stardust.scheduler.host.HostReconciler;
 import dev.stardust.scheduler.placement.FailoverPlan;
 import dev.stardust.vm.platform.DataLayout;
+import dev.stardust.vm.state.CertificateKeys;
 import dev.stardust.vm.state.StateCache;
 import dev.stardust.vm.worker.client.Workers;
 import java.io.IOException;
@@ -20,8 +22,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * The background maintenance services of a node: event log, fencing, host reconciler, garbage collection and voter
- * replacement.
+ * The background maintenance services of a node: event log, fencing, host reconciler, garbage collection, voter
+ * replacement and the ingress's certificates.
  */
 public final class Maintenance implements AutoCloseable {
     private final EventLog events;
@@ -74,6 +76,8 @@ public final class Maintenance implements AutoCloseable {
         components.add(collector);
         components.add(new RingReconciler(member.kvStore(), member.stateCache(), member.chunks()));
         components.add(new VoterReconciler(member.kvStore(), member.stateCache(), events));
+        components.add(new CertificateManager(
+                member.kvStore(), member.stateCache(), new CertificateKeys(member.keys()), events));
     }
 
     public EventLog events() {

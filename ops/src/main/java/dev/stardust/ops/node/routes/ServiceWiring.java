@@ -32,6 +32,7 @@ import dev.stardust.ops.cluster.backup.RestoreService;
 import dev.stardust.ops.cluster.backup.ScheduleService;
 import dev.stardust.ops.cluster.event.EventService;
 import dev.stardust.ops.cluster.event.HostEventLogs;
+import dev.stardust.ops.cluster.ingress.IngressService;
 import dev.stardust.ops.cluster.overview.HistoryService;
 import dev.stardust.ops.cluster.overview.OverviewService;
 import dev.stardust.ops.cluster.overview.ProblemService;
@@ -222,6 +223,7 @@ public final class ServiceWiring {
         new VmRoutes(vms).addTo(routes);
         new DryRunRoutes(new VmEffects(stateCache, hostClient, vms), new RemovalEffects(stateCache)).addTo(routes);
         new NetworkRoutes(new NetworkService(stateCache, hostClient)).addTo(routes);
+        new IngressRoutes(new IngressService(stateCache, keys, io)).addTo(routes);
         new MigrationRoutes(migrations).addTo(routes);
         new ResizeRoutes(new VmResizer(stateCache, leader, eventLog, io, new HardwareEdits(disks))).addTo(routes);
         new MemoryRoutes(memory, new CheckpointService(stateCache, memory, vms)).addTo(routes);

@@ -7,6 +7,7 @@ import dev.stardust.ops.resource.Bundles;
 import dev.stardust.ops.resource.DeploymentSnapshots;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.ops.resource.Images;
+import dev.stardust.ops.resource.Ingress;
 import dev.stardust.ops.resource.Operation;
 import dev.stardust.ops.resource.Secrets;
 import dev.stardust.ops.resource.Snapshots;
@@ -36,6 +37,7 @@ final class StateQuota {
             Images.PULL,
             Images.SAVE_BASE,
             Images.TAG,
+            Ingress.ADD_CERTIFICATE,
             Secrets.SET,
             Secrets.STAGE,
             Snapshots.CLONE,

@@ -16,6 +16,7 @@ import dev.stardust.ops.resource.Encryption;
 import dev.stardust.ops.resource.GuestGc;
 import dev.stardust.ops.resource.Guests;
 import dev.stardust.ops.resource.Images;
+import dev.stardust.ops.resource.Ingress;
 import dev.stardust.ops.resource.Memories;
 import dev.stardust.ops.resource.Moves;
 import dev.stardust.ops.resource.Networks;
@@ -60,6 +61,7 @@ class RequestPolicyTest {
                 Distribution.class,
                 Guests.class,
                 Images.class,
+                Ingress.class,
                 GuestGc.class,
                 Memories.class,
                 Networks.class,

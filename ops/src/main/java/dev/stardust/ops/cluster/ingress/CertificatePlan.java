@@ -1,0 +1,192 @@
+package dev.stardust.ops.cluster.ingress;
+
+import dev.stardust.vm.state.CertificateEntry;
+import dev.stardust.vm.state.CertificateEntry.Source;
+import dev.stardust.vm.state.CertificateKeys;
+import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.IngressEntry;
+import dev.stardust.vm.state.IssuerEntry;
+import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.RenewalEntry;
+import dev.stardust.vm.state.RenewalEntry.Failure;
+import dev.stardust.vm.state.RouteEntry;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.stream.Stream;
+
+/** Decides what the leader does about certificates. A pure function of the cluster state and the time. */
+record CertificatePlan(ClusterState state, long nowMs) {
+    /** Let's Encrypt allows five failed validations of a name in an hour. */
+    private static final List<Duration> RETRY_DELAYS =
+            Stream.of(1, 5, 15, 45, 120, 360).map(Duration::ofMinutes).toList();
+
+    private static final long MIN_URGENT_DELAY_MS = Duration.ofMinutes(15).toMillis();
+
+    /** Limits the orders if a CA's new certificates are due at once, for example because a clock is wrong. */
+    private static final long MIN_RENEWAL_GAP_MS = Duration.ofHours(1).toMillis();
+
+    /** Removing and deploying a name again does not shorten its back-off. */
+    private static final long FAILURE_KEPT_MS = Duration.ofDays(1).toMillis();
+
+    /** The longest wait that a CA can demand. Let's Encrypt's limits count a week. */
+    private static final long MAX_DEMANDED_DELAY_MS = Duration.ofDays(8).toMillis();
+
+    static final int MAX_OPEN_ORDERS = 10;
+
+    enum Action {
+        /** Removes a certificate and its renewal entry. */
+        REMOVE,
+        /** Issues a certificate with the private CA. */
+        ISSUE,
+        CONTINUE_ORDER,
+        ORDER,
+        /** Fetches the CA's renewal information. */
+        FETCH_ADVICE;
+
+        boolean contactsCa() {
+            return this != REMOVE && this != ISSUE;
+        }
+    }
+
+    record Step(Action action, String name) {}
+
+    List<Step> steps() {
+        Set<String> names = new TreeSet<>(state.all(Kind.ROUTES).keySet());
+        names.addAll(state.all(Kind.CERTIFICATES).keySet());
+        names.addAll(state.all(Kind.RENEWALS).keySet());
+        long openOrders = names.stream()
+                .filter(name -> hasOrder(name) && !isBackingOff(name))
+                .count();
+        List<Step> steps = new ArrayList<>();
+        for (String name : names) {
+            Action action = actionFor(name).orElse(null);
+            if (action != null && (action != Action.ORDER || openOrders++ < MAX_OPEN_ORDERS)) {
+                steps.add(new Step(action, name));
+            }
+        }
+        return steps;
+    }
+
+    Optional<Action> actionFor(String name) {
+        CertificateEntry certificate = state.all(Kind.CERTIFICATES).get(name);
+        String issuer = issuerOf(name).orElse(null);
+        if ((certificate != null && CertificateKeys.isLost(state, certificate.key()))
+                || (issuer == null && isObsolete(name, certificate))) {
+            return Optional.of(Action.REMOVE);
+        }
+        if (issuer == null || isBackingOff(name) || !Issuers.areComplete(state, settings())) {
+            return Optional.empty();
+        }
+        boolean due = renewalMs(name).orElseThrow() <= nowMs;
+        if (!issuer.equals(settings().acme())) {
+            return Optional.of(Action.ISSUE).filter(action -> due);
+        }
+        if (hasOrder(name)) {
+            return Optional.of(Action.CONTINUE_ORDER);
+        }
+        if (due) {
+            return Optional.of(Action.ORDER).filter(action -> HostProxies.answerChallenges(state, settings()));
+        }
+        RenewalEntry.Advice advice = renewalOf(name).advice();
+        return Optional.of(Action.FETCH_ADVICE).filter(action -> advice == null || advice.refreshMs() <= nowMs);
+    }
+
+    /** An unused ACME certificate stays until it expires, so that a name which returns needs no order. */
+    private boolean isObsolete(String name, CertificateEntry certificate) {
+        if (certificate != null) {
+            return switch (certificate.source()) {
+                case UPLOADED -> false;
+                case ACME -> certificate.notAfterMs() <= nowMs;
+                case INTERNAL -> !state.all(Kind.ROUTES).containsKey(name) || isUploaded(name);
+            };
+        }
+        return state.find(Kind.RENEWALS, name)
+                .filter(renewal ->
+                        (renewal.failure() == null ? 0 : renewal.failure().retryMs()) < nowMs - FAILURE_KEPT_MS
+                                && (renewal.order() == null || renewal.order().createdMs() < nowMs - FAILURE_KEPT_MS))
+                .isPresent();
+    }
+
+    /** Returns the issuer of a host name, as in {@link CertificateEntry}; empty if the name needs no issued certificate. */
+    Optional<String> issuerOf(String name) {
+        RouteEntry route = state.all(Kind.ROUTES).get(name);
+        if (route == null || isUploaded(name)) {
+            return Optional.empty();
+        }
+        // Previews come and go too often for the limits of a public CA, and its logs would publish their names.
+        return IngressEntry.of(state)
+                .flatMap(settings -> settings.acme() != null && route.preview() == null
+                        ? Optional.of(settings.acme())
+                        : state.find(Kind.ISSUERS, IssuerEntry.INTERNAL).map(IssuerEntry::fingerprint));
+    }
+
+    boolean isUploaded(String name) {
+        return CertificateEntry.idFor(state, name)
+                .filter(id -> state.all(Kind.CERTIFICATES).get(id).source() == Source.UPLOADED)
+                .isPresent();
+    }
+
+    /** Returns when a name needs its next certificate, which may be in the past; empty if it needs none. */
+    Optional<Long> renewalMs(String name) {
+        return issuerOf(name).map(issuer -> {
+            CertificateEntry certificate = state.all(Kind.CERTIFICATES).get(name);
+            if (certificate == null || !issuer.equals(certificate.issuer())) {
+                return 0L;
+            }
+            RenewalEntry renewal = renewalOf(name);
+            long lifetimeMs = certificate.notAfterMs() - certificate.notBeforeMs();
+            long dueMs = renewal.advice() == null || renewal.advice().renewMs() == 0
+                    ? certificate.notAfterMs() - lifetimeMs / 3
+                    : Math.min(renewal.advice().renewMs(), certificate.notAfterMs() - lifetimeMs / 5);
+            return Math.max(dueMs, renewal.issuedMs() + Math.min(MIN_RENEWAL_GAP_MS, lifetimeMs / 3));
+        });
+    }
+
+    RenewalEntry renewalOf(String name) {
+        return state.find(Kind.RENEWALS, name).orElse(RenewalEntry.NONE);
+    }
+
+    /** Returns the last failure of the name's present issuer. */
+    Optional<Failure> failureOf(String name) {
+        return Optional.ofNullable(renewalOf(name).failure())
+                .filter(failure -> issuerOf(name).equals(Optional.of(failure.issuer())));
+    }
+
+    private boolean isBackingOff(String name) {
+        return failureOf(name).filter(failure -> failure.retryMs() > nowMs).isPresent();
+    }
+
+    private boolean hasOrder(String name) {
+        RenewalEntry.Order order = renewalOf(name).order();
+        return order != null
+                && !CertificateKeys.isLost(state, order.key())
+                && issuerOf(name).equals(Optional.of(order.issuer()));
+    }
+
+    /** @param demandedMs the time before which the CA refuses another attempt, or 0 */
+    Failure nextFailure(String name, String message, long demandedMs) {
+        int count = failureOf(name).map(Failure::count).orElse(0) + 1;
+        long delayMs =
+                RETRY_DELAYS.get(Math.min(count, RETRY_DELAYS.size()) - 1).toMillis();
+        long leftMs = state.find(Kind.CERTIFICATES, name)
+                .map(certificate -> certificate.notAfterMs() - nowMs)
+                .orElse(0L);
+        if (leftMs > 0) {
+            delayMs = Math.min(delayMs, Math.max(MIN_URGENT_DELAY_MS, leftMs / 4));
+        }
+        return new Failure(
+                issuerOf(name).orElseThrow(),
+                message,
+                count,
+                Math.max(nowMs + delayMs, Math.min(demandedMs, nowMs + MAX_DEMANDED_DELAY_MS)),
+                demandedMs > nowMs);
+    }
+
+    IngressEntry settings() {
+        return IngressEntry.of(state).orElseThrow();
+    }
+}
