@@ -1,5 +1,6 @@
 package dev.stardust.cluster.security;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import java.util.List;
@@ -13,6 +14,7 @@ import java.util.stream.Stream;
  * @param directories absolute paths. A path does not include those below it, where a guest could place a symbolic link
  * @param ports host ports, each as {@code PORT} or {@code FIRST-LAST}
  * @param registries image registries, each as {@code HOST} or {@code HOST:PORT}
+ * @param domains the host names for HTTP routes. A domain includes all names below it
  */
 public record Grants(
         List<String> directories,
@@ -20,8 +22,9 @@ public record Grants(
         List<String> ports,
         List<String> registries,
         boolean containers,
-        boolean nat) {
-    public static final Grants NONE = new Grants(null, null, null, null, false, false);
+        boolean nat,
+        @JsonInclude(JsonInclude.Include.NON_EMPTY) List<String> domains) {
+    public static final Grants NONE = new Grants(null, null, null, null, false, false, null);
 
     private static final int MAX_EACH = 32;
 
@@ -30,6 +33,7 @@ public record Grants(
         bridges = copy(bridges);
         ports = copy(ports);
         registries = copy(registries);
+        domains = copy(domains);
     }
 
     private static List<String> copy(List<String> list) {
@@ -53,6 +57,10 @@ public record Grants(
                 registries,
                 text -> text.matches("[a-z0-9.-]{1,200}(:[0-9]{1,5})?"),
                 "a registry like docker.io or registry.example.org:5000");
+        require(
+                domains,
+                text -> text.matches("(?=.{1,253}$)([a-z0-9][a-z0-9-]*\\.)*[a-z][a-z0-9-]*"),
+                "a domain in lower case like example.org, which includes all names below it");
     }
 
     private static void require(List<String> values, Predicate<String> isValid, String rule) {
@@ -67,6 +75,10 @@ public record Grants(
 
     public boolean allowsPort(int port) {
         return ports.stream().anyMatch(range -> first(range) <= port && port <= last(range));
+    }
+
+    public boolean allowsHost(String host) {
+        return domains.stream().anyMatch(domain -> host.equals(domain) || host.endsWith("." + domain));
     }
 
     private static int first(String range) {
@@ -84,6 +96,7 @@ public record Grants(
                         bridges.stream().map("--allow-bridge "::concat),
                         ports.stream().map("--allow-ports "::concat),
                         registries.stream().map("--allow-registry "::concat),
+                        domains.stream().map("--allow-domain "::concat),
                         Stream.ofNullable(containers ? "--allow-containers" : null),
                         Stream.ofNullable(nat ? "--allow-nat" : null))
                 .flatMap(each -> each)

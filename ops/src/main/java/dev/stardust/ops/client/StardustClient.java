@@ -261,7 +261,15 @@ public final class StardustClient {
      * @param ttl the time after which the copy is removed with its volumes; null to keep it
      */
     public List<Vm> cloneDeployment(String source, String name, Duration ttl) {
-        Map<String, Object> request = new HashMap<>(Map.of("name", name));
+        return cloneDeployment(source, new HashMap<>(Map.of("name", name)), ttl);
+    }
+
+    /** Like {@link #cloneDeployment(String, String, Duration)}, but the copy's URLs need no key. */
+    public List<Vm> cloneDeploymentPublicly(String source, String name, Duration ttl) {
+        return cloneDeployment(source, new HashMap<>(Map.of("name", name, "publicUrls", true)), ttl);
+    }
+
+    private List<Vm> cloneDeployment(String source, Map<String, Object> request, Duration ttl) {
         if (source.contains("@")) {
             request.put("snapshot", numberOf(source));
         }
@@ -269,6 +277,11 @@ public final class StardustClient {
             request.put("ttlS", ttl.toSeconds());
         }
         return vmsOf(job(deploymentOf(source) + "/clone", request));
+    }
+
+    /** Returns the URLs of a deployment. Those of a private clone include its key. */
+    public List<Route> deploymentUrls(String deployment) {
+        return List.of(NodeApi.read(send("GET", path("deployments", deployment) + "/urls", null), Route[].class));
     }
 
     /** Removes the snapshot of a deployment, like {@code shop@1}. */

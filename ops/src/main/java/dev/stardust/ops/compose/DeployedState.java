@@ -6,8 +6,10 @@ import dev.stardust.ops.resource.Volumes.Volume;
 import dev.stardust.vm.spec.FileServers;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.state.HostEntry;
+import java.net.URI;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -25,7 +27,7 @@ public final class DeployedState {
     private final Function<String, Optional<Deployments.Details>> deployments;
     private List<Volume> volumes;
     private Boolean upgraded;
-    private final Map<String, Optional<String>> files = new HashMap<>();
+    private final Map<String, Optional<Deployments.Details>> details = new HashMap<>();
 
     /** @param deployments returns the deployment of a name, if it exists */
     public DeployedState(
@@ -53,10 +55,25 @@ public final class DeployedState {
     }
 
     private Optional<String> fileOf(String deployment) {
-        return files.computeIfAbsent(deployment, name -> deployments
-                .apply(name)
-                .flatMap(details -> details.history().stream().reduce((earlier, later) -> later))
-                .map(Deployments.Version::text));
+        return details.computeIfAbsent(deployment, deployments)
+                .flatMap(found -> found.history().stream().reduce((earlier, later) -> later))
+                .map(Deployments.Version::text);
+    }
+
+    /** Returns the variables with the first URL of each service of a clone. They omit the key, which the guest never needs. */
+    Map<String, String> variablesOf(String deployment) {
+        Map<String, String> variables = new HashMap<>();
+        details.computeIfAbsent(deployment, deployments)
+                .filter(found -> found.summary() != null && found.summary().cloneOf() != null)
+                .map(Deployments.Details::routes)
+                .orElse(List.of())
+                .forEach(route -> {
+                    String service = route.service().toUpperCase(Locale.ROOT).replace('-', '_');
+                    variables.putIfAbsent("STARDUST_URL_" + service, route.url().replaceFirst("/$", ""));
+                    variables.putIfAbsent(
+                            "STARDUST_HOST_" + service, URI.create(route.url()).getHost());
+                });
+        return variables;
     }
 
     /** A leader of 0.4 neither stops a service for a job that needs its volume, nor knows the update settings of a service. */

@@ -12,6 +12,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Function;
 import java.util.function.UnaryOperator;
 
 /** A Compose project after interpolation, {@code include}, {@code extends}, overrides, profiles and {@code env_file}. */
@@ -39,9 +40,13 @@ final class Project {
 
     private long copiedValues;
 
-    /** Throws {@link SpecException} for an invalid project. */
-    Project(ComposeOptions options) {
-        this(options, new Findings(), null, new ArrayList<>());
+    /**
+     * Throws {@link SpecException} for an invalid project.
+     *
+     * @param provided returns the variables that the cluster provides, for the project's name
+     */
+    Project(ComposeOptions options, Function<String, Map<String, String>> provided) {
+        this(options, provided, new Findings(), null, new ArrayList<>());
         selectServices();
         services().values().forEach(this::readEnvironment);
         services().keySet().forEach(service -> inheritMounts(service, new ArrayList<>()));
@@ -53,7 +58,12 @@ final class Project {
      * @param base the project's directory, or null for that of its first file
      * @param included the files that the whole project has included so far
      */
-    private Project(ComposeOptions options, Findings findings, Path base, List<Path> included) {
+    private Project(
+            ComposeOptions options,
+            Function<String, Map<String, String>> provided,
+            Findings findings,
+            Path base,
+            List<Path> included) {
         this.options = options;
         this.findings = findings;
         interpolation = new Interpolation(findings);
@@ -61,6 +71,8 @@ final class Project {
         readVariables();
         List<Value> files = options.files().stream().map(this::parse).toList();
         name = name(files);
+        variables.putAll(provided.apply(name));
+        variables.putAll(options.environment());
         variables.put(PROJECT_NAME, name);
         files.forEach(file -> prepare(file, directory));
         options.files().forEach(file -> included.add(absolute(file)));
@@ -97,6 +109,7 @@ final class Project {
                         options.uploaded());
                 Project other = new Project(
                         own,
+                        inherited -> Map.of(),
                         findings,
                         entry.has("project_directory") ? Path.of(entry.get("project_directory").text) : null,
                         included);

@@ -75,7 +75,7 @@ public final class Translation {
 
     private Translation(ComposeOptions options, DeployedState deployed) {
         this.deployed = deployed;
-        project = new Project(options);
+        project = new Project(options, own -> deployed.variablesOf(deploymentName(own)));
 
         binds = new Binds(
                 options.binds().volumes(),
@@ -84,7 +84,7 @@ public final class Translation {
                         .map(path -> (path.startsWith(project.directory) ? project.directory.relativize(path) : path)
                                 .toString())
                         .collect(Collectors.toSet()));
-        name = Names.of(project.name, List.of(), Names.NOT_OF_NAMES, MAX_PROJECT);
+        name = deploymentName(project.name);
         container = options.container() == null ? deployed.runsContainers(name) : options.container();
         uploaded = options.uploaded();
         volumeNames = new BoundVolumeNames(name, project.directory);
@@ -195,6 +195,10 @@ public final class Translation {
                 target.put(key, own);
             }
         });
+    }
+
+    private static String deploymentName(String project) {
+        return Names.of(project, List.of(), Names.NOT_OF_NAMES, MAX_PROJECT);
     }
 
     /** The errors have their positions in the Compose files, and name services instead of entries. */

@@ -43,7 +43,7 @@ public final class DeploymentSnapshots {
                     "/deployments/{deployment}/clone",
                     Clone.class,
                     Plan.class,
-                    "Start a copy of a deployment, or of one of its snapshots, with its own volumes, networks and ports.")
+                    "Start a copy of a deployment, or of one of its snapshots, with its own volumes, networks, ports and URLs.")
             .asJob()
             .forOperators();
 
@@ -82,6 +82,7 @@ public final class DeploymentSnapshots {
      * @param idleS the seconds without outside traffic after which all its VMs sleep
      * @param egress true to let the clone reach the outside as its file allows
      * @param ports mappings of the form {@code FILE_PORT=PORT}; other ports are mapped to free ones on loopback
+     * @param publicUrls true to serve the clone's URLs without a key
      */
     public record Clone(
             @Needed String name,
@@ -90,7 +91,8 @@ public final class DeploymentSnapshots {
             Integer ttlS,
             Integer idleS,
             Boolean egress,
-            List<String> ports) {}
+            List<String> ports,
+            Boolean publicUrls) {}
 
     /**
      * One snapshot.

@@ -55,6 +55,11 @@ public final class Deployments {
                     Details.class,
                     "Return a deployment with its VMs, revision history and quota.")
             .forViewers();
+    public static final Operation<Void, Route[]> URLS = Operation.get(
+                    "/deployments/{deployment}/urls",
+                    Route[].class,
+                    "List the URLs of a deployment. Those of a private clone include its key.")
+            .forOperators();
     public static final Operation<Scale, Plan> SCALE = Operation.post(
                     "/deployments/{deployment}/scale",
                     Scale.class,
@@ -133,6 +138,7 @@ public final class Deployments {
      * @param id the id of a stored plan
      * @param news the latest steps of a rolling update
      * @param ports the ports that those VMs publish
+     * @param routes the URLs of those VMs, or of the VMs of a planned file; missing if they have none
      */
     public record Plan(
             String deployment,
@@ -142,8 +148,9 @@ public final class Deployments {
             List<Vms.Vm> vms,
             String id,
             List<String> news,
-            List<PublishedPort> ports) {
-        /** Creates a plan without ports. */
+            List<PublishedPort> ports,
+            List<Route> routes) {
+        /** Creates a plan without ports and routes. */
         public Plan(
                 String deployment,
                 List<Change> changes,
@@ -152,7 +159,7 @@ public final class Deployments {
                 List<Vms.Vm> vms,
                 String id,
                 List<String> news) {
-            this(deployment, changes, done, total, vms, id, news, null);
+            this(deployment, changes, done, total, vms, id, news, null, null);
         }
 
         /** Creates a plan without rolling-update steps. */
@@ -166,13 +173,26 @@ public final class Deployments {
         }
 
         public Plan withVms(List<Vms.Vm> current, List<PublishedPort> published) {
-            return new Plan(deployment, changes, done, total, current, id, news, published);
+            return new Plan(deployment, changes, done, total, current, id, news, published, routes);
         }
 
         public Plan withNews(List<String> latest) {
-            return new Plan(deployment, changes, done, total, vms, id, latest, ports);
+            return new Plan(deployment, changes, done, total, vms, id, latest, ports, routes);
+        }
+
+        public Plan withRoutes(List<Route> current) {
+            return new Plan(deployment, changes, done, total, vms, id, news, ports, current.isEmpty() ? null : current);
         }
     }
+
+    /**
+     * A URL at which clients reach a service through the ingress.
+     *
+     * @param service the entry of the file, without the deployment's prefix
+     * @param needsKey true for a private clone; otherwise missing
+     * @param key that clone's key. Only {@code GET /deployments/NAME/urls} returns it, and includes it in {@code url}
+     */
+    public record Route(String service, String url, int guestPort, Boolean needsKey, String key) {}
 
     /**
      * A port at which clients reach a service.
@@ -236,6 +256,7 @@ public final class Deployments {
      * @param previous the revision that a rollback without a number deploys; missing if there is none
      * @param ports the ports that the VMs of the current revision publish
      * @param snapshotSchedule missing if it has none
+     * @param routes the URLs of the VMs of the current revision
      */
     public record Details(
             String name,
@@ -248,7 +269,8 @@ public final class Deployments {
             Map<String, Integer> counts,
             Integer previous,
             List<PublishedPort> ports,
-            DeploymentSnapshots.Schedule snapshotSchedule) {}
+            DeploymentSnapshots.Schedule snapshotSchedule,
+            List<Route> routes) {}
 
     /**
      * The revision that a VM of a deployment runs.

@@ -60,7 +60,11 @@ public record VmSettings(
         Boolean noNewPrivileges,
         Boolean init,
         Integer reservedMemoryMib,
-        Log log) {
+        Log log,
+        List<Http> http) {
+    /** The requests that the ingress passes to a port of the VM. */
+    public record Http(List<String> hosts, String path, int port) {}
+
     /** The size of a VM's log, and whether it also goes to the host's journal. */
     public record Log(int sizeMib, boolean journal) {}
 

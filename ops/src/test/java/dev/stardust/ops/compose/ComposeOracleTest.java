@@ -13,6 +13,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.function.Consumer;
@@ -87,7 +88,7 @@ final class ComposeOracleTest {
         assertEquals(0, process.waitFor(), what + ": " + Files.readString(directory.resolve("errors")));
 
         ComposeOptions options = GeneratedProject.options(project, files);
-        Project ours = new Project(options);
+        Project ours = new Project(options, name -> Map.of());
         Set<String> expected = facts(theirs.path("name").asText(), theirs.path("services"));
         Set<String> actual =
                 facts(ours.name, JSON.valueToTree(ours.root.get("services").plain()));

@@ -200,7 +200,8 @@ class PreparationTest {
 
         @Override
         public Deployments.Details deployment(String name) {
-            return new Deployments.Details(name, List.of(), List.of(), null, null, null, null, null, null, null, null);
+            return new Deployments.Details(
+                    name, List.of(), List.of(), null, null, null, null, null, null, null, null, List.of());
         }
 
         @Override

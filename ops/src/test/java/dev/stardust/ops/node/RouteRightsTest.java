@@ -286,7 +286,7 @@ class RouteRightsTest {
     @Test
     void anOperatorFindsItsGrantedDirectoryOnTheNodeButCannotImportIt() throws IOException {
         Path shared = Files.createDirectory(directory.resolve("granted"));
-        Grants grants = new Grants(List.of(shared.toString()), null, null, null, false, false);
+        Grants grants = new Grants(List.of(shared.toString()), null, null, null, false, false, null);
         String token = await(node.ask(Tokens.CREATE, new Tokens.Create("sharing", "operator", null, null, grants)))
                 .token();
         String probe = Api.JSON.writeValueAsString(
@@ -368,7 +368,7 @@ class RouteRightsTest {
 
     /** Creates an operator whose prefix is its name. */
     private static void createPuller(String name, String... registries) {
-        Grants grants = new Grants(null, null, null, List.of(registries), false, false);
+        Grants grants = new Grants(null, null, null, List.of(registries), false, false, null);
         TOKENS.put(
                 name,
                 await(node.ask(Tokens.CREATE, new Tokens.Create(name, "operator", null, name, grants)))

@@ -69,6 +69,7 @@ public final class ReplicaDrain {
                                 !other.vm().equals(member.vm()) && other.service() != NetworkMember.Service.OUT)
                         .map(NetworkMember::settings)
                         .anyMatch(other -> !Collections.disjoint(other.ports(), own.ports())
+                                || !Collections.disjoint(other.http(), own.http())
                                 || (!Collections.disjoint(other.networks(), own.networks())
                                         && !Collections.disjoint(other.names(), own.namesOf(member.vm()))));
     }

@@ -22,6 +22,7 @@ import dev.stardust.vm.state.NetworkMember;
 import dev.stardust.vm.state.ResolvedSpec;
 import dev.stardust.vm.state.RestoreEntry;
 import dev.stardust.vm.state.Revision;
+import dev.stardust.vm.state.RouteClaims;
 import dev.stardust.vm.state.VmEntry;
 import dev.stardust.vm.state.VmRevision;
 import dev.stardust.vm.state.VolumeEntry;
@@ -223,7 +224,7 @@ public final class RestorePlan {
                         wanted.started(),
                         fenced,
                         wanted.volumes())));
-        return new Change<>(when, then, null);
+        return RouteClaims.claiming(clusterState, wanted.vms(), List.of(), new Change<>(when, then, null));
     }
 
     /** A new volume gets its content as its origin. One that no VM of the snapshot mounts exists already. */

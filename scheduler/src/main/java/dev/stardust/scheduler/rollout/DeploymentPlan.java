@@ -28,6 +28,7 @@ import dev.stardust.vm.state.Quota;
 import dev.stardust.vm.state.ResolvedSpec;
 import dev.stardust.vm.state.Revision;
 import dev.stardust.vm.state.RolloutEntry;
+import dev.stardust.vm.state.RouteClaims;
 import dev.stardust.vm.state.SaveRestrictions;
 import dev.stardust.vm.state.ScheduleEntry;
 import dev.stardust.vm.state.VmEntry;
@@ -162,8 +163,14 @@ public final class DeploymentPlan {
                         ? "run VM " + wanted.get(0).spec().name()
                         : "deploy " + deployment,
                 plan::outcome);
-        plan.networkClaims = NetworkClaims.of(
-                clusterState, unplaced.stream().map(Step::entry).toList());
+        List<VmEntry> entries = unplaced.stream().map(Step::entry).toList();
+        plan.networkClaims = NetworkClaims.of(clusterState, entries);
+        // The ingress may have been disabled since. That must not keep a deployment from being scaled, started or
+        // restored.
+        if (options.choosesFile() && !options.back()) {
+            RouteClaims.requireIngress(clusterState, entries);
+        }
+        RouteClaims.require(clusterState, entries, options.back());
         wanted.stream().filter(vm -> vm.ruled().idleTimeoutS() != null).forEach(DeploymentPlan::requireCanSleep);
         if (options.plan() != null && !options.plan().equals(plan.id())) {
             throw new ClusterException(
@@ -368,7 +375,7 @@ public final class DeploymentPlan {
             then.addAll(volume.then());
         });
         then.addAll(deploymentOps());
-        return new Change<>(when, then, this);
+        return RouteClaims.claiming(clusterState, volumes.vms(), List.of(), new Change<>(when, then, this));
     }
 
     /**
@@ -402,7 +409,9 @@ public final class DeploymentPlan {
                         .flatMap(some -> some));
         List<Op> last = new ArrayList<>(rollout.begin(clusterState));
         last.addAll(deploymentOps());
-        batches.add(new Change<>(List.of(), last, null));
+        List<Op> earlier =
+                batches.stream().flatMap(batch -> batch.then().stream()).toList();
+        batches.add(RouteClaims.claiming(clusterState, volumes.vms(), earlier, new Change<>(List.of(), last, null)));
         return batches;
     }
 

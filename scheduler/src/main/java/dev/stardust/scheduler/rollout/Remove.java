@@ -17,6 +17,7 @@ import dev.stardust.vm.state.ClusterState;
 import dev.stardust.vm.state.HostState;
 import dev.stardust.vm.state.Kind;
 import dev.stardust.vm.state.Placement;
+import dev.stardust.vm.state.RouteClaims;
 import dev.stardust.vm.state.StateCache;
 import dev.stardust.vm.state.VmEntry;
 import java.time.Duration;
@@ -128,10 +129,13 @@ public record Remove(String vm, boolean force, ActorRef<SchedulerResponse> reply
             }
             // Another request may have removed the VM meanwhile and created a new VM of the same name.
             boolean same = state.vms().get(vm).spec().isSameVm(entry.spec());
-            return new Change<>(
-                    List.of(state.unchanged(Kind.PLACEMENTS, vm)),
-                    same ? VmRemoval.deleteOps(state, vm) : List.of(),
-                    null);
+            return RouteClaims.following(
+                    state,
+                    entry.deployment(),
+                    new Change<>(
+                            List.of(state.unchanged(Kind.PLACEMENTS, vm)),
+                            same ? VmRemoval.deleteOps(state, vm) : List.of(),
+                            null));
         });
     }
 }

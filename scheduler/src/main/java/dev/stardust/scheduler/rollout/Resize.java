@@ -27,6 +27,7 @@ import dev.stardust.vm.state.MountableVolumes;
 import dev.stardust.vm.state.Quota;
 import dev.stardust.vm.state.ResizeEntry;
 import dev.stardust.vm.state.RolloutEntry;
+import dev.stardust.vm.state.RouteClaims;
 import dev.stardust.vm.state.VmEntry;
 import dev.stardust.vm.state.VolumeEntry;
 import java.util.ArrayList;
@@ -203,6 +204,7 @@ public record Resize(byte[] packedVms, int timeoutS, ActorRef<SchedulerResponse>
     }
 
     private static void requireFree(ClusterState state, VmEntry wanted, String host, PortForward port) {
+        RouteClaims.requireNoIngressPort(state, wanted, PublishedPort.key(port));
         state.vms().forEach((name, other) -> {
             if (other.spec().clusterInterface().stream()
                     .flatMap(cluster -> cluster.ports().stream())

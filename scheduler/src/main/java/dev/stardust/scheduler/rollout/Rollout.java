@@ -260,7 +260,15 @@ public final class Rollout {
         if (kind == VmChange.Kind.RESTART) {
             return entry.stepwise();
         }
-        return !isBatched() && (large || (stored && rolling && kind == VmChange.Kind.SAME)) && step.rewrites();
+        return !isBatched()
+                && (large || (stored && rolling && kind == VmChange.Kind.SAME && !reroutes(step)))
+                && step.rewrites();
+    }
+
+    /** Such entries are written together with the plan, so that a route that moves between VMs never lacks one. */
+    private static boolean reroutes(Step step) {
+        return step.change().kind() == VmChange.Kind.SAME
+                && !step.before().ruled().http().equals(step.entry().ruled().http());
     }
 
     /** Returns the operations that store this rollout with its plan. */
@@ -271,6 +279,9 @@ public final class Rollout {
         } else if (stored) {
             ops.add(Kind.ROLLOUTS.put(deployment, entry));
             steps.stream().filter(this::isDeferred).forEach(step -> ops.add(record(step, Stage.WAITING, step.entry())));
+            steps.stream()
+                    .filter(step -> rolling && reroutes(step))
+                    .forEach(step -> ops.add(record(step, Stage.WRITTEN, step.before())));
         } else if (now.find(Kind.ROLLOUTS, deployment).isPresent()) {
             ops.addAll(finish(now).then());
         }

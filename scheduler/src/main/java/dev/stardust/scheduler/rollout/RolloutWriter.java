@@ -8,6 +8,7 @@ import dev.stardust.scheduler.deploy.Replacement;
 import dev.stardust.vm.state.ClusterState;
 import dev.stardust.vm.state.Kind;
 import dev.stardust.vm.state.RolloutEntry;
+import dev.stardust.vm.state.RouteClaims;
 import dev.stardust.vm.state.StateCache;
 import java.util.ArrayList;
 import java.util.List;
@@ -74,7 +75,7 @@ public final class RolloutWriter {
                 when.add(new Compare.InTerm(term.orElseThrow()));
                 when.add(state.unchanged(Kind.ROLLOUTS, rollout.deployment()));
             }
-            return new Change<>(when, change.then(), null);
+            return RouteClaims.following(state, rollout.deployment(), new Change<>(when, change.then(), null));
         });
     }
 

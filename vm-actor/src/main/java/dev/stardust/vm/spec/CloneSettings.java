@@ -1,6 +1,8 @@
 package dev.stardust.vm.spec;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.vm.spec.network.ClusterInterface;
+import dev.stardust.vm.spec.network.HttpRoute;
 import dev.stardust.vm.spec.network.PortForward;
 import java.util.Collections;
 import java.util.List;
@@ -19,9 +21,32 @@ import java.util.stream.Stream;
  * @param ports the host port for each host port in the file
  * @param exposed the ports in the file that the user has mapped; the others listen only on loopback
  * @param restored the state of a copy that was restored from a backup; null for a clone
+ * @param previews null for a restored copy, and for a clone that was created without a previews domain
  */
 public record CloneSettings(
-        List<String> originals, boolean egress, Map<Integer, Integer> ports, Set<Integer> exposed, Restored restored) {
+        List<String> originals,
+        boolean egress,
+        Map<Integer, Integer> ports,
+        Set<Integer> exposed,
+        Restored restored,
+        @JsonInclude(JsonInclude.Include.NON_NULL) Previews previews) {
+    /**
+     * How clients reach a clone through the ingress.
+     *
+     * @param names the clone's host name for each host name in the file
+     * @param key the key that a request needs, encrypted with the cluster key; null for a public clone
+     * @param keyDigest the SHA-256 hash of the key's text; null for a public clone
+     */
+    public record Previews(Map<String, String> names, String key, String keyDigest) {
+        public Previews {
+            names = Collections.unmodifiableMap(new TreeMap<>(names));
+        }
+
+        public Previews withNames(Map<String, String> others) {
+            return new Previews(others, key, keyDigest);
+        }
+    }
+
     /** The states of a deployment that was restored under another name. */
     public enum Restored {
         /** Like a clone, but it runs without the interfaces for which a clone is refused. */
@@ -36,6 +61,16 @@ public record CloneSettings(
         originals = List.copyOf(originals);
         ports = Collections.unmodifiableMap(new TreeMap<>(ports));
         exposed = Collections.unmodifiableSet(new TreeSet<>(exposed));
+    }
+
+    /** Creates the settings of a copy that gets no routes. */
+    public CloneSettings(
+            List<String> originals,
+            boolean egress,
+            Map<Integer, Integer> ports,
+            Set<Integer> exposed,
+            Restored restored) {
+        this(originals, egress, ports, exposed, restored, null);
     }
 
     /** Returns whether the deployment is kept away from the original, the outside and its scheduled jobs. */
@@ -54,6 +89,21 @@ public record CloneSettings(
                 port.guestPort(),
                 exposed.contains(port.hostPort()) ? port.address() : LOOPBACK,
                 port.protocol());
+    }
+
+    /** Returns the route with the copy's own host names. It has none if the copy has no previews. */
+    HttpRoute mapped(HttpRoute route) {
+        Map<String, String> names = previews == null ? Map.of() : previews.names();
+        return !confines()
+                ? route
+                : new HttpRoute(
+                        route.hosts().stream()
+                                .filter(names::containsKey)
+                                .map(names::get)
+                                .distinct()
+                                .toList(),
+                        route.path(),
+                        route.port());
     }
 
     VmSpec confined(VmSpec vm, String prefix, FieldReader entry) {

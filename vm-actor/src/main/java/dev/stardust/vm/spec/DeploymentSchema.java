@@ -68,7 +68,10 @@ public final class DeploymentSchema {
         if (second.has("items")) {
             // OpenAPI Generator writes invalid Java for a oneOf with an array, so the type stays open.
             return schema.put(
-                    "description", first.path("description").asText("a map of strings") + ", or a list of strings");
+                    "description",
+                    first.has("$ref")
+                            ? "one " + first.get("$ref").asText().substring(REFERENCE.length()) + ", or a list of them"
+                            : first.path("description").asText("a map of strings") + ", or a list of strings");
         }
         schema.putArray("oneOf").add(first).add(second);
         return schema;

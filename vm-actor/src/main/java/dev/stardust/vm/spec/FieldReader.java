@@ -11,6 +11,7 @@ import dev.stardust.vm.spec.YamlNode.Scalar;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -287,7 +288,7 @@ final class FieldReader {
                     path(shown(entry.key())),
                     "unknown field; "
                             + (nearest == null
-                                    ? "valid fields are " + String.join(", ", known)
+                                    ? "valid fields are " + String.join(", ", new LinkedHashSet<>(known))
                                     : "did you mean " + nearest + "?"));
         });
     }

@@ -6,8 +6,11 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 
-/** The settings of a deployment file that apply to all of its VMs, and the host ports that its entries have published. */
+/** The settings of a deployment file that apply to all of its VMs, and the host ports and routes that its entries have taken. */
 final class FileScope {
+    /** One transaction claims all routes of a file. */
+    private static final int MAX_ROUTES = 250;
+
     final String deployment;
 
     /** The start of the names of the file's VMs, networks and volumes; may be empty. */
@@ -39,6 +42,8 @@ final class FileScope {
     private final Map<Integer, Integer> portOverrides;
     private final Set<Integer> unusedOverrides;
     private final Map<String, Publisher> publishers = new HashMap<>();
+
+    private final Map<String, String> pathOfRoute = new HashMap<>();
 
     private record Publisher(String path, boolean clusterWide) {}
 
@@ -87,6 +92,16 @@ final class FileScope {
     /** Returns the overridden ports that no entry has published. */
     Set<Integer> unusedOverrides() {
         return unusedOverrides;
+    }
+
+    /** Notes that an entry takes the requests for a host name and a path prefix. */
+    void route(FieldReader route, String address) {
+        String first = pathOfRoute.putIfAbsent(address, route.path("hosts"));
+        if (first != null) {
+            route.error("hosts", address + " is already routed by " + first + ": choose another name or path");
+        } else if (pathOfRoute.size() == MAX_ROUTES + 1) {
+            route.error("hosts", "a deployment can have at most " + MAX_ROUTES + " pairs of a host name and a path");
+        }
     }
 
     /** Notes that an entry publishes a port. VMs with NAT may repeat a port, because they can run on different hosts. */

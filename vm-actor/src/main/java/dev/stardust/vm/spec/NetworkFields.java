@@ -73,7 +73,7 @@ final class NetworkFields {
         if (file.defaultNetwork != null
                 && joined.isEmpty()
                 && interfaces.isEmpty()
-                && !ports.isEmpty()
+                && (!ports.isEmpty() || vm.has("http"))
                 && !vm.has("base")) {
             join(vm, file.defaultNetwork);
         }

@@ -2,6 +2,7 @@ package dev.stardust.vm.spec;
 
 import com.fasterxml.jackson.annotation.JsonIgnore;
 import com.fasterxml.jackson.annotation.JsonInclude;
+import dev.stardust.vm.spec.network.HttpRoute;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -12,7 +13,7 @@ import java.util.function.Predicate;
 import java.util.regex.Pattern;
 
 /**
- * The restart policy, placement constraints and garbage collection policy of a VM. Changing them does not change the VM
+ * The restart policy, placement constraints, HTTP routes and garbage collection policy of a VM. Changing them does not change the VM
  * itself, so this record is the place for a new field whose change needs no restart. Other new fields belong in {@link MachineOptions}.
  *
  * @param tries the maximum number of restarts after consecutive failures; 0 for no limit
@@ -36,6 +37,7 @@ import java.util.regex.Pattern;
  * @param keepsDisk true for a written {@code freshDisk: false}, which lets the VM keep a disk of another image; otherwise null
  * @param updateConfig the settings with which a deploy changes the VMs of this entry, or null for those of the file
  * @param rollbackConfig the same for a rollback, or null
+ * @param http the requests that the ingress passes to the VM
  */
 public record RunPolicy(
         Restart restart,
@@ -59,7 +61,8 @@ public record RunPolicy(
         @JsonInclude(JsonInclude.Include.NON_NULL) Boolean localDisks,
         @JsonInclude(JsonInclude.Include.NON_NULL) Boolean keepsDisk,
         @JsonInclude(JsonInclude.Include.NON_NULL) Update updateConfig,
-        @JsonInclude(JsonInclude.Include.NON_NULL) Update rollbackConfig) {
+        @JsonInclude(JsonInclude.Include.NON_NULL) Update rollbackConfig,
+        @JsonInclude(JsonInclude.Include.NON_EMPTY) List<HttpRoute> http) {
     /** The defaults: no restarts and no constraints. */
     public static final RunPolicy NONE = builder().build();
 
@@ -99,6 +102,7 @@ public record RunPolicy(
     public RunPolicy {
         require = new TreeMap<>(require);
         prefer = new TreeMap<>(prefer);
+        http = http == null ? List.of() : List.copyOf(http);
     }
 
     /** Whether the VM has that role in its deployment. */
@@ -213,6 +217,7 @@ public record RunPolicy(
                 .keepsDisk(own.keepsDisk)
                 .updateConfig(own.updateConfig)
                 .rollbackConfig(own.rollbackConfig)
+                .http(own.http)
                 .minCopies(source.apply("minCopies").minCopies)
                 .build();
     }
@@ -255,7 +260,8 @@ public record RunPolicy(
                 .localDisks(localDisks)
                 .keepsDisk(keepsDisk)
                 .updateConfig(updateConfig)
-                .rollbackConfig(rollbackConfig);
+                .rollbackConfig(rollbackConfig)
+                .http(http);
     }
 
     /** Creates and copies this record. */
@@ -282,6 +288,7 @@ public record RunPolicy(
         private Boolean keepsDisk;
         private Update updateConfig;
         private Update rollbackConfig;
+        private List<HttpRoute> http = List.of();
 
         private Builder() {}
 
@@ -395,6 +402,11 @@ public record RunPolicy(
             return this;
         }
 
+        public Builder http(List<HttpRoute> value) {
+            http = value;
+            return this;
+        }
+
         public RunPolicy build() {
             return new RunPolicy(
                     restart,
@@ -418,7 +430,8 @@ public record RunPolicy(
                     localDisks,
                     keepsDisk,
                     updateConfig,
-                    rollbackConfig);
+                    rollbackConfig,
+                    http);
         }
     }
 }

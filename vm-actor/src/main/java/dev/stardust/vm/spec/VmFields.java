@@ -3,6 +3,7 @@ package dev.stardust.vm.spec;
 import dev.stardust.hypervisor.boot.BootSpec;
 import dev.stardust.hypervisor.kvm.CpuTemplate;
 import dev.stardust.hypervisor.memory.MemoryLayout;
+import dev.stardust.vm.spec.network.HttpRoute;
 import dev.stardust.vm.spec.network.PublishedPort;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -76,6 +77,7 @@ final class VmFields {
         Boot boot = boot(in);
         List<VmSpec.Disk> disks = disks(in, image);
         List<VmSpec.Network> networks = NetworkFields.read(in, file, name);
+        List<HttpRoute> http = HttpFields.read(in, file, networks);
         MachineOptions extras = MachineOptions.read(in, cpus.count(), memoryMib, file);
         if (!extras.shares().isEmpty() && networks.isEmpty()) {
             networks = List.of(FileServers.ISOLATED);
@@ -107,7 +109,10 @@ final class VmFields {
         RuntimeFields.requireSupported(in, hypervisor, extras, workload);
         requireNoneHidden(in, extras, workload);
         SecretFields.requireVolumes(in, extras, workload);
-        rules = rules.toBuilder().startup(Startup.read(in, name, rules)).build();
+        rules = rules.toBuilder()
+                .startup(Startup.read(in, name, rules))
+                .http(http)
+                .build();
         SnapshotPolicy snapshots = SnapshotPolicy.read(in);
         if (snapshots != null && (!extras.folders().isEmpty() || boot.protocol() == BootSpec.Protocol.BIOS)) {
             in.error(

@@ -73,6 +73,8 @@ public record NetworkMember(
             String deployment = state.vms().get(vm).deployment();
             boolean inCopy = CloneEntry.isConfined(state, deployment);
             return spec.clusterInterface()
+                    .map(settings ->
+                            settings.withHttp(state.vms().get(vm).ruled().http()))
                     .map(settings -> new NetworkMember(
                             vm,
                             address,

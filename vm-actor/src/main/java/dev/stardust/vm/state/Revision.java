@@ -149,6 +149,11 @@ public record Revision(
         }
     }
 
+    /** Returns a copy with the replica counts of its file. */
+    public Revision unscaled() {
+        return new Revision(file, packed, Map.of(), made, note, prune, freshDisks, overrides, images, log);
+    }
+
     /** Returns a copy with another note. */
     public Revision noted(String other) {
         return new Revision(file, packed, counts, made, other, prune, freshDisks, overrides, images, log);

@@ -259,7 +259,7 @@ class DeploymentSpecTest {
                         "d.yaml:10:5: vms[1].zzz: unknown field; valid fields are name, count, image, base, memory,"
                                 + " cpus, cpu,"
                                 + " kernel, initrd, args, fastBoot, cmdline, boot, isoEntry, modules, diskSize, disks,"
-                                + " networks, ports, aliases, egress, rng, vsock, balloon, cd, console, volumes,"
+                                + " networks, ports, aliases, egress, http, rng, vsock, balloon, cd, console, volumes,"
                                 + " persistentMemory, secureBoot, dedup, durability, log, imageVolumes, sockets,"
                                 + " maxCpus, maxMemory, restart, restartFrom, rebalance, priority, idleTimeout,"
                                 + " placement, gc, freshDisk, pruneReplicas, minCopies, recreate, schedule, timeZone,"

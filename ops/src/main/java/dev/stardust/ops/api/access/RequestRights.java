@@ -141,18 +141,18 @@ final class RequestRights {
             throw caller.forbidden("cannot change the kernel of a VM with Secure Boot: ask an administrator");
         }
         if (CONTROLLING.contains(operation)) {
-            state.find(Kind.VMS, call.word("vm")).ifPresent(vm -> SpecRights.requireControl(caller, vm.spec()));
+            state.find(Kind.VMS, call.word("vm")).ifPresent(vm -> SpecRights.requireControl(caller, vm));
         } else if (operation.equals(Secrets.SET)) {
             state.vms().values().stream()
                     .filter(vm -> SecretReferences.usesOf(vm.spec()).stream()
                             .anyMatch(use -> use.secret().equals(call.word("secret"))))
-                    .forEach(vm -> SpecRights.requireControl(caller, vm.spec()));
+                    .forEach(vm -> SpecRights.requireControl(caller, vm));
         } else if (operation.equals(Deployments.PROMOTE) || operation.equals(Deployments.ROLL_BACK)) {
             // A held update has been resolved already.
             state.namesUnder(Kind.ROLLOUT_STEPS, call.word("deployment") + "/").stream()
                     .map(step -> state.all(Kind.ROLLOUT_STEPS).get(step).other())
                     .filter(Objects::nonNull)
-                    .forEach(vm -> SpecRights.require(caller, vm.spec()));
+                    .forEach(vm -> SpecRights.require(caller, vm));
         } else if (operation.equals(Images.REMOVE) || operation.equals(Images.PUSH)) {
             caller.requireCovered("image", call.word("image"));
         }

@@ -4,6 +4,7 @@ import dev.stardust.cluster.security.Grants;
 import dev.stardust.ops.api.Caller;
 import dev.stardust.vm.spec.BindMount;
 import dev.stardust.vm.spec.Boot;
+import dev.stardust.vm.spec.RunPolicy;
 import dev.stardust.vm.spec.SecretUse;
 import dev.stardust.vm.spec.StoredBootFile;
 import dev.stardust.vm.spec.VolumeMount;
@@ -14,6 +15,7 @@ import dev.stardust.vm.state.Kind;
 import dev.stardust.vm.state.ResolvedSpec;
 import dev.stardust.vm.state.SecretReferences;
 import dev.stardust.vm.state.SnapshotEntry;
+import dev.stardust.vm.state.VmEntry;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -31,6 +33,24 @@ public final class SpecRights {
         refuse(caller, "cannot run VM " + vm.name(), missing(caller, vm));
     }
 
+    /** Fails unless the caller may create a VM with these settings and HTTP routes. */
+    public static void require(Caller caller, VmEntry vm) {
+        require(caller, vm.spec());
+        requireRoutes(caller, vm.spec().name(), vm.ruled());
+    }
+
+    /** Fails unless the caller has a grant for each host name of the VM. */
+    public static void requireRoutes(Caller caller, String vm, RunPolicy rules) {
+        refuse(caller, "cannot run VM " + vm, missingDomains(caller, rules));
+    }
+
+    private static Stream<String> missingDomains(Caller caller, RunPolicy rules) {
+        return rules.http().stream()
+                .flatMap(route -> route.hosts().stream())
+                .filter(host -> !caller.isAdministrator() && !caller.grants().allowsHost(host))
+                .map(host -> "the host name " + host + " (--allow-domain)");
+    }
+
     /** Fails unless the caller may give the VM what the change adds. */
     public static void requireChange(Caller caller, ResolvedSpec before, ResolvedSpec after) {
         Set<String> had = missing(caller, before).collect(Collectors.toSet());
@@ -43,6 +63,12 @@ public final class SpecRights {
     /** Whoever controls a guest has its access to the host, and its volumes, secrets and networks. */
     public static void requireControl(Caller caller, ResolvedSpec vm) {
         refuse(caller, "cannot act inside VM " + vm.name(), missing(caller, vm));
+    }
+
+    /** Whoever controls a guest also receives the requests for its host names. */
+    public static void requireControl(Caller caller, VmEntry vm) {
+        requireControl(caller, vm.spec());
+        refuse(caller, "cannot act inside VM " + vm.spec().name(), missingDomains(caller, vm.ruled()));
     }
 
     static boolean mayControl(Caller caller, ResolvedSpec vm) {

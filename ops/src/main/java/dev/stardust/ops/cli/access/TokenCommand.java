@@ -100,6 +100,12 @@ public final class TokenCommand {
                 description = "Let it pull from and push to this image registry, such as docker.io.")
         private List<String> registries;
 
+        @Option(
+                names = "--allow-domain",
+                paramLabel = "DOMAIN",
+                description = "Let its deployments and clones use this host name, and all names below it.")
+        private List<String> domains;
+
         @Option(names = "--allow-containers", description = "Let it run containers, which share the host's kernel.")
         private boolean containers;
 
@@ -130,7 +136,8 @@ public final class TokenCommand {
                                     ports,
                                     registries,
                                     containers,
-                                    nat)));
+                                    nat,
+                                    domains)));
         }
 
         @Override

@@ -221,6 +221,7 @@ public final class DeployCommand implements Callable<Integer> {
             } else {
                 (asChanges ? changes(plan) : PsCommand.table(plan.vms())).print(text);
                 printPorts(text, plan);
+                RouteTable.append(text, plan.deployment(), plan.routes());
             }
         });
     }

@@ -49,6 +49,7 @@ import picocli.CommandLine.Spec;
         subcommands = {
             DeploymentCommand.Ls.class,
             DeploymentCommand.Inspect.class,
+            UrlsCommand.class,
             DeploymentCommand.History.class,
             DeploymentCommand.Scale.class,
             DeploymentCommand.Promote.class,
@@ -136,6 +137,7 @@ public final class DeploymentCommand {
         @Override
         protected void show(PrintWriter out, Details details) {
             PsCommand.table(details.vms()).print(out);
+            RouteTable.append(out, details.name(), details.routes());
             out.println();
             if (details.summary() != null) {
                 showRevisions(out, details);

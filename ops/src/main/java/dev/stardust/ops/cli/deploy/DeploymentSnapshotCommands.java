@@ -218,7 +218,8 @@ final class DeploymentSnapshotCommands {
             mixinStandardHelpOptions = true,
             description = {
                 "Start a running copy of a deployment or of a snapshot, with its data.",
-                "The clone has its own volumes and networks, cannot reach the original or the outside, and runs no scheduled jobs. Its ports are mapped to free ones on loopback."
+                "The clone has its own volumes and networks, cannot reach the original or the outside, and runs no scheduled jobs. Its ports are mapped to free ones on loopback.",
+                "Services with `http` get their own URLs below the ingress's previews domain. Requests need the key in the printed URL."
             },
             footer = "stardust deployment clone shop shop-pr-42 --ttl 2d")
     static final class Clone extends ResultCommand<Plan> {
@@ -259,6 +260,9 @@ final class DeploymentSnapshotCommands {
                 description = "Publish a port of the file on this host port, at the address in the file.")
         private List<String> ports = new ArrayList<>();
 
+        @Option(names = "--public", description = "Serve the clone's URLs without a key. It has the original's data.")
+        private boolean publicUrls;
+
         @Override
         protected Plan fetch(ApiClient client) {
             Source from = Source.of(source);
@@ -269,17 +273,20 @@ final class DeploymentSnapshotCommands {
                     ttl == null ? null : Units.seconds("--ttl", ttl),
                     idle == null ? null : Units.seconds("--idle-timeout", idle),
                     egress,
-                    ports);
-            return DeploymentCommand.follow(
+                    ports,
+                    publicUrls ? true : null);
+            Plan plan = DeploymentCommand.follow(
                     client,
                     client.tree(DeploymentSnapshots.CLONE, request, "", from.deployment()),
                     "cloning",
                     new PrintWriter(CliContext.current().err(), true, StandardCharsets.UTF_8));
+            return plan.routes() == null ? plan : plan.withRoutes(List.of(client.ask(Deployments.URLS, null, name)));
         }
 
         @Override
         protected void show(PrintWriter out, Plan plan) {
             PsCommand.table(plan.vms()).print(out);
+            RouteTable.append(out, name, plan.routes());
         }
     }
 }

@@ -70,7 +70,8 @@ public abstract class ResultCommand<A> implements Callable<Integer> {
         output.print(out, answer, table -> {
             JsonNode items = output.quiet() ? ApiClient.JSON.valueToTree(answer) : null;
             if (items != null && items.isArray()) {
-                items.forEach(item -> table.println(item.path("name").asText()));
+                items.forEach(item -> table.println(
+                        item.path(item.has("name") ? "name" : "url").asText()));
             } else if (items != null && answer instanceof Deployments.Plan plan && plan.vms() != null) {
                 plan.vms().forEach(vm -> table.println(vm.name()));
             } else {

@@ -211,6 +211,7 @@ final class RenamedDeployment {
                                 ? null
                                 : vm.rules().toBuilder()
                                         .with(renamed(vm.rules().with()))
+                                        .http(List.of())
                                         .build())
                 .replicaGroup(
                         inFile.containsKey(vm.spec().name())

@@ -14,6 +14,7 @@ import dev.stardust.ops.workload.deployment.DeploymentChanges;
 import dev.stardust.ops.workload.deployment.DeploymentService;
 import dev.stardust.ops.workload.deployment.DeploymentTeardown;
 import dev.stardust.ops.workload.deployment.DeploymentViews;
+import dev.stardust.ops.workload.deployment.PreviewKeys;
 import dev.stardust.ops.workload.deployment.VmStarter;
 import dev.stardust.vm.spec.DeployOverrides;
 import dev.stardust.vm.state.Revision;
@@ -29,7 +30,8 @@ record DeploymentRoutes(
         DeploymentViews views,
         DeploymentChanges changes,
         DeploymentTeardown teardown,
-        VmStarter starter) {
+        VmStarter starter,
+        PreviewKeys previewKeys) {
     void addTo(Routes routes) {
         routes.on(
                         Deployments.VALIDATE,
@@ -52,6 +54,7 @@ record DeploymentRoutes(
                 .on(Vms.RUN, call -> starter.run(call.body(), null, call.job()));
         routes.on(Deployments.LIST, call -> views.list())
                 .on(Deployments.GET, call -> views.get(call.word("deployment")))
+                .on(Deployments.URLS, call -> previewKeys.urls(call.word("deployment"), call.caller()))
                 .on(
                         Deployments.SCALE,
                         call -> waiting(

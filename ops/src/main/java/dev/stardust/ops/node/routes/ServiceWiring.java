@@ -63,6 +63,7 @@ import dev.stardust.ops.workload.deployment.DeploymentService;
 import dev.stardust.ops.workload.deployment.DeploymentSnapshotService;
 import dev.stardust.ops.workload.deployment.DeploymentTeardown;
 import dev.stardust.ops.workload.deployment.DeploymentViews;
+import dev.stardust.ops.workload.deployment.PreviewKeys;
 import dev.stardust.ops.workload.deployment.ProjectConverter;
 import dev.stardust.ops.workload.deployment.RevisionHistory;
 import dev.stardust.ops.workload.deployment.SpecResolver;
@@ -244,12 +245,20 @@ public final class ServiceWiring {
                 new RevisionHistory(stateCache, hostClient));
         DeploymentViews views = new DeploymentViews(stateCache, vms);
         BundleReader bundles = new BundleReader(settings, stateCache, jobs, web);
-        new DeploymentRoutes(deployments, views, new DeploymentChanges(stateCache, deployments), teardown(), starter)
+        PreviewKeys previewKeys = new PreviewKeys(stateCache, keys, io);
+        new DeploymentRoutes(
+                        deployments,
+                        views,
+                        new DeploymentChanges(stateCache, deployments),
+                        teardown(),
+                        starter,
+                        previewKeys)
                 .addTo(routes);
         DeploymentSnapshotService wholeSnapshots = new DeploymentSnapshotService(stateCache, leader, snapshots);
         new DeploymentSnapshotRoutes(
                         wholeSnapshots,
-                        new DeploymentRestorer(stateCache, hostClient, leader, wholeSnapshots, resolver, views))
+                        new DeploymentRestorer(
+                                stateCache, hostClient, leader, wholeSnapshots, resolver, views, previewKeys))
                 .addTo(routes);
         new SecretRoutes(new SecretService(
                         stateCache, kvStore, secrets, io, uploads, new SecretRolls(stateCache, vms, deployments)))

@@ -19,6 +19,7 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
@@ -26,12 +27,14 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** Turns the options of a deploy into those of a clone or a restored copy. A confined copy keeps its ports, and gets free ones for the ports that are new in its file. */
+/** Turns the options of a deploy into those of a clone or a restored copy. A confined copy keeps its ports and host names, and gets free ones for those that are new in its file. */
 public final class CloneOverrides {
     /** Below the kernel's ephemeral ports. */
     private static final int FIRST_PORT = 20_000;
 
     private static final int PORTS = 10_000;
+
+    static final String SET_PREVIEWS = "An administrator sets one with 'stardust ingress enable --previews DOMAIN'";
 
     private CloneOverrides() {}
 
@@ -92,21 +95,40 @@ public final class CloneOverrides {
     /** Describes the confinement of a restored copy, and how to lift it. */
     public static String confinementOf(String name) {
         return name
-                + " is a confined copy: it has its own networks, cannot reach the outside, publishes ports only on loopback unless --port maps them, has no NAT or bridged interfaces, and runs no scheduled jobs."
+                + " is a confined copy: it has its own networks, cannot reach the outside, publishes ports only on loopback unless --port maps them, has no HTTP routes, has no NAT or bridged interfaces, and runs no scheduled jobs."
                 + " To lift that, deploy its file with '--name " + name + " --unconfined'";
     }
 
-    /** Adds {@link #confinementOf} to the result of a deploy that has left a restored copy confined. */
+    /** Returns why a clone has no URL although its file has routes. */
+    static Optional<String> whyNoUrl(Revision file) {
+        CloneSettings settings = file.overridesOrNone().cloned();
+        if (settings == null
+                || settings.restored() != null
+                || (settings.previews() != null && !settings.previews().names().isEmpty())) {
+            return Optional.empty();
+        }
+        return file.overriding(new DeployOverrides(null, null, file.overrides().network()))
+                .parsed()
+                .filter(plain ->
+                        plain.vms().stream().anyMatch(vm -> !vm.rules().http().isEmpty()))
+                .map(routed -> file.overrides().name()
+                        + (settings.previews() == null
+                                ? " has no URL: the ingress had no previews domain when it was cloned. " + SET_PREVIEWS
+                                        + ". Then clone again"
+                                : " has no URL: the ingress has no previews domain. " + SET_PREVIEWS
+                                        + ". Then deploy again"));
+    }
+
+    /** Adds {@link #confinementOf} or {@link #whyNoUrl} to the result of a deploy. */
     public static Plan withConfinement(Plan plan, Revision deployed) {
         CloneSettings settings = deployed.overridesOrNone().cloned();
-        if (settings == null || settings.restored() != Restored.CONFINED) {
-            return plan;
-        }
-        List<String> news = Stream.concat(
-                        Stream.ofNullable(plan.news()).flatMap(List::stream),
-                        Stream.of(confinementOf(plan.deployment())))
-                .toList();
-        return plan.withNews(news);
+        Optional<String> note = settings != null && settings.restored() == Restored.CONFINED
+                ? Optional.of(confinementOf(plan.deployment()))
+                : whyNoUrl(deployed);
+        return note.isEmpty()
+                ? plan
+                : plan.withNews(Stream.concat(Stream.ofNullable(plan.news()).flatMap(List::stream), note.stream())
+                        .toList());
     }
 
     /** @param chosen the user's host port for some ports of the file */
@@ -143,8 +165,19 @@ public final class CloneOverrides {
         }
         Set<Integer> exposed = new TreeSet<>(had.exposed());
         exposed.addAll(chosen.keySet());
+        CloneSettings.Previews previews = had.previews();
+        if (previews != null) {
+            // An entry that is scaled to 0 needs its name when it is scaled up.
+            DeploymentSpec unscaled = file.counts().containsValue(0)
+                    ? SpecParser.parse(file.file(), text, Map.of(), new DeployOverrides(null, null, network))
+                    : plain;
+            previews = previews.withNames(PreviewNames.of(state, unscaled, name, previews.names()));
+        }
         return new DeployOverrides(
-                name, null, network, new CloneSettings(had.originals(), had.egress(), ports, exposed, had.restored()));
+                name,
+                null,
+                network,
+                new CloneSettings(had.originals(), had.egress(), ports, exposed, had.restored(), previews));
     }
 
     /** The search starts at a port that depends on the name, so that concurrent clones differ, and a plan shows what its deploy does. */

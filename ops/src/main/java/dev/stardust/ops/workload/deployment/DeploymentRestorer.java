@@ -21,6 +21,7 @@ import dev.stardust.scheduler.snapshot.DeploymentSnapshotter;
 import dev.stardust.scheduler.snapshot.SnapshotCoordinator;
 import dev.stardust.vm.host.HostClient;
 import dev.stardust.vm.spec.CloneSettings;
+import dev.stardust.vm.spec.CloneSettings.Previews;
 import dev.stardust.vm.spec.DeployOverrides;
 import dev.stardust.vm.spec.DeploymentSpec;
 import dev.stardust.vm.spec.SnapshotOptions;
@@ -53,7 +54,8 @@ public record DeploymentRestorer(
         Supplier<SchedulerClient> leader,
         DeploymentSnapshotService snapshots,
         SpecResolver resolver,
-        DeploymentViews views) {
+        DeploymentViews views,
+        PreviewKeys keys) {
 
     private static final int MIN_IDLE_S = 10;
 
@@ -226,12 +228,24 @@ public record DeploymentRestorer(
         if (request.idleS() != null && request.idleS() < MIN_IDLE_S) {
             throw new ClusterException(ErrorCode.USAGE, "--idle-timeout must be at least " + MIN_IDLE_S + " seconds");
         }
+        return keys.create(name, Boolean.TRUE.equals(request.publicUrls()))
+                .thenCompose(previews -> clone(deployment, request, previews, job));
+    }
+
+    private CompletionStage<Plan> clone(
+            String deployment, DeploymentSnapshots.Clone request, Previews previews, Job job) {
+        String name = request.name();
         boolean memory = !Boolean.FALSE.equals(request.memory());
         List<String> news = new CopyOnWriteArrayList<>();
-        return stateCache.get().holding(() -> sourceOf(deployment, request, memory, news, job)
+        return stateCache.get().holding(() -> sourceOf(deployment, request, previews, memory, news, job)
                 .thenCompose(snapshot -> stateCache.get().current().thenCompose(state -> {
                     Revision file = cloned(
-                            state, fileOf(state, snapshot, "clone of " + snapshot), deployment, request, job.caller());
+                            state,
+                            fileOf(state, snapshot, "clone of " + snapshot),
+                            deployment,
+                            request,
+                            previews,
+                            job.caller());
                     CloneEntry entry = new CloneEntry(snapshot, null, null, request.idleS(), Set.of(), Set.of());
                     return wanted(
                             snapshot,
@@ -245,7 +259,12 @@ public record DeploymentRestorer(
 
     /** Returns the snapshot to clone. A new one is taken only if the clone's name and file are valid. */
     private CompletionStage<String> sourceOf(
-            String deployment, DeploymentSnapshots.Clone request, boolean memory, List<String> news, Job job) {
+            String deployment,
+            DeploymentSnapshots.Clone request,
+            Previews previews,
+            boolean memory,
+            List<String> news,
+            Job job) {
         return stateCache.get().current().thenCompose(state -> {
             if (request.name().equals(deployment)
                     || state.find(Kind.DEPLOYMENTS, request.name()).isPresent()) {
@@ -266,7 +285,14 @@ public record DeploymentRestorer(
             DeploymentSnapshotter.members(state, deployment)
                     .forEach(vm -> SpecRights.requireSourceVm(job.caller(), state, vm));
             parse(cloned(
-                    state, Revision.all(state, deployment).lastEntry().getValue(), deployment, request, job.caller()));
+                            state,
+                            Revision.all(state, deployment).lastEntry().getValue(),
+                            deployment,
+                            request,
+                            previews,
+                            job.caller()))
+                    .vms()
+                    .forEach(vm -> SpecRights.requireRoutes(job.caller(), vm.name(), vm.rules()));
             return snapshots
                     .take(
                             deployment,
@@ -282,7 +308,12 @@ public record DeploymentRestorer(
     }
 
     private static Revision cloned(
-            ClusterState state, Revision file, String original, DeploymentSnapshots.Clone request, Caller caller) {
+            ClusterState state,
+            Revision file,
+            String original,
+            DeploymentSnapshots.Clone request,
+            Previews previews,
+            Caller caller) {
         return file.overriding(CloneOverrides.completed(
                 state,
                 file,
@@ -293,7 +324,8 @@ public record DeploymentRestorer(
                         Boolean.TRUE.equals(request.egress()),
                         Map.of(),
                         Set.of(),
-                        null),
+                        null,
+                        previews),
                 DeployOverrides.parse(null, Objects.requireNonNullElse(request.ports(), List.of()))
                         .ports(),
                 caller));
@@ -322,7 +354,7 @@ public record DeploymentRestorer(
             DeploymentSpec original = parse(fileOf(state, snapshot, ""));
             RestorePlan.Wanted wanted = new SnapshotVms(state, snapshot, original, target, resolved.vms(), memory)
                     .wanted(target, file, cloned);
-            wanted.vms().forEach(vm -> SpecRights.require(caller, vm.spec()));
+            wanted.vms().forEach(vm -> SpecRights.require(caller, vm));
             wanted.volumes().keySet().forEach(volume -> caller.requireCovered("volume", volume));
             if (cloned != null && cloned.idleS() != null) {
                 wanted.vms()
@@ -376,6 +408,7 @@ public record DeploymentRestorer(
                     }
                     if (wanted.cloned() != null) {
                         portsOf(wanted).forEach(line -> report(deployment, news, line, job));
+                        CloneOverrides.whyNoUrl(wanted.file()).ifPresent(why -> report(deployment, news, why, job));
                     }
                     return new VmWatch(stateCache.get(), hostClient.get())
                             .requireUp(
@@ -384,7 +417,8 @@ public record DeploymentRestorer(
                                             .toList(),
                                     "snapshot " + wanted.snapshot() + " was restored as " + deployment)
                             .thenApply(up -> new Plan(
-                                    deployment, List.of(), null, null, details.vms(), null, List.copyOf(news)));
+                                            deployment, List.of(), null, null, details.vms(), null, List.copyOf(news))
+                                    .withRoutes(details.routes()));
                 });
     }
 

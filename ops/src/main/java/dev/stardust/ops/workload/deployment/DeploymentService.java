@@ -13,6 +13,7 @@ import dev.stardust.ops.compose.ProjectName;
 import dev.stardust.ops.compose.ScaledFile;
 import dev.stardust.ops.resource.Deployments.Change;
 import dev.stardust.ops.resource.Deployments.Plan;
+import dev.stardust.ops.resource.Deployments.Route;
 import dev.stardust.ops.resource.Deployments.Valid;
 import dev.stardust.ops.resource.Effects;
 import dev.stardust.ops.workload.image.FileServerImage;
@@ -154,7 +155,10 @@ public record DeploymentService(
                 .thenCompose(stopped -> {
                     Resolved wanted = prepared.wanted();
                     DeploymentPlan plan = prepared.deploy().dryRun(wanted.clusterState());
-                    Plan told = SpecResolver.describe(wanted, spec.name(), plan.changes(), stopped);
+                    List<Route> routes =
+                            RouteViews.ofEntries(wanted.clusterState(), spec.name(), spec.prefix(), wanted.vms());
+                    Plan told = SpecResolver.describe(wanted, spec.name(), plan.changes(), stopped)
+                            .withRoutes(routes);
                     if (!keeps) {
                         return CompletableFuture.completedStage(told);
                     }
@@ -172,7 +176,8 @@ public record DeploymentService(
                                                             Kind.PLANS.key(plan.id()),
                                                             Kind.PLANS.write(revision),
                                                             lease)),
-                                            new Plan(told.deployment(), told.changes(), null, null, null, plan.id())));
+                                            new Plan(told.deployment(), told.changes(), null, null, null, plan.id())
+                                                    .withRoutes(routes)));
                 }));
     }
 

@@ -22,6 +22,7 @@ import dev.stardust.vm.state.DeploymentStatus;
 import dev.stardust.vm.state.Kind;
 import dev.stardust.vm.state.Revision;
 import dev.stardust.vm.state.RolloutEntry;
+import dev.stardust.vm.state.RouteClaims;
 import dev.stardust.vm.state.ScheduleEntry;
 import dev.stardust.vm.state.SecretReferences;
 import dev.stardust.vm.state.StateCache;
@@ -293,10 +294,13 @@ public record DeploymentTeardown(
                 then.addAll(SecretReferences.deleteUnused(state.with(then), version -> named.contains(version.getKey()))
                         .then());
             }
-            return new Change<>(
-                    List.of(state.unchanged(Kind.DEPLOYMENTS, name), state.unchanged(Kind.ROLLOUTS, name)),
-                    then,
-                    new Named(name));
+            return RouteClaims.following(
+                    state,
+                    name,
+                    new Change<>(
+                            List.of(state.unchanged(Kind.DEPLOYMENTS, name), state.unchanged(Kind.ROLLOUTS, name)),
+                            then,
+                            new Named(name)));
         });
     }
 }

@@ -153,7 +153,8 @@ public record DeploymentViews(Supplier<StateCache> stateCache, VmService vms) {
                 state.find(Kind.SNAPSHOT_SCHEDULES, name)
                         .map(schedule ->
                                 new DeploymentSnapshots.Schedule(schedule.everyS(), schedule.keep(), schedule.memory()))
-                        .orElse(null));
+                        .orElse(null),
+                RouteViews.ofDeployment(state, name));
     }
 
     static Limits limits(Quota quota) {

@@ -48,7 +48,7 @@ public record ServiceChecks(Supplier<StateCache> stateCache, Supplier<HostClient
     private static final int MAX_REPORTED = 10;
     private static final int MAX_OPEN_REQUESTS = 500;
 
-    /** Adds the present state of the VMs that a plan names, and the ports of those that are still wanted. */
+    /** Adds the present state of the VMs that a plan names, and the ports and URLs of those that are still wanted. */
     CompletionStage<Plan> withCurrentVms(Plan plan) {
         Set<String> names = plan.changes().stream().map(Change::vm).collect(Collectors.toSet());
         return vms.list().thenApply(all -> {
@@ -56,7 +56,11 @@ public record ServiceChecks(Supplier<StateCache> stateCache, Supplier<HostClient
                     .filter(vm ->
                             names.isEmpty() ? vm.deployment().equals(plan.deployment()) : names.contains(vm.name()))
                     .toList();
-            return plan.withVms(its, PublishedPorts.of(stateCache.get().now(), services(plan.withVms(its, null))));
+            ClusterState state = stateCache.get().now();
+            Plan current = plan.withVms(its, PublishedPorts.of(state, services(plan.withVms(its, null))));
+            return plan.deployment().isEmpty()
+                    ? current
+                    : current.withRoutes(RouteViews.ofDeployment(state, plan.deployment()));
         });
     }
 

@@ -206,7 +206,7 @@ public record SpecResolver(
                                     state,
                                     spec.vms(),
                                     volumes.applied(FirstReplicaVolumes.applied(state, deployment, unsized, volumes)));
-                            entries.forEach(vm -> SpecRights.require(caller, vm.spec()));
+                            entries.forEach(vm -> SpecRights.require(caller, vm));
                             for (int i = 0; !deployment.isEmpty() && i < entries.size(); i++) {
                                 CopyNetworks.requireListed(
                                         spec.vms().get(i), entries.get(i).spec());
@@ -218,7 +218,8 @@ public record SpecResolver(
                                     .forEach(state::requireLevel);
                             if ((spec.update() != null && spec.update().hasNewSettings())
                                     || spec.vms().stream()
-                                            .anyMatch(vm -> vm.rules().controlsUpdates())) {
+                                            .anyMatch(vm -> vm.rules().controlsUpdates()
+                                                    || !vm.rules().http().isEmpty())) {
                                 state.requireLevel(HostEntry.SAFE_DEFAULTS_LEVEL);
                             }
                             List<DiskResize> resizes =

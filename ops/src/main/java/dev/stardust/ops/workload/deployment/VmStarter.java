@@ -175,7 +175,7 @@ public record VmStarter(
 
     /** Starts or recreates individual VMs without deploying a file. */
     public CompletionStage<Plan> start(ClusterState state, List<VmEntry> wanted, DeployOptions options, Job job) {
-        wanted.forEach(vm -> SpecRights.require(job.caller(), vm.spec()));
+        wanted.forEach(vm -> SpecRights.require(job.caller(), vm));
         if (!options.back()) {
             return submit("", new Resolved(state, wanted), options, job::partial);
         }

@@ -95,7 +95,12 @@ final class VmSettingsView {
                         ? null
                         : new VmSettings.Log(
                                 spec.extras().log().sizeMib(),
-                                spec.extras().log().journal()));
+                                spec.extras().log().journal()),
+                unless(
+                        List.of(),
+                        rules.http().stream()
+                                .map(route -> new VmSettings.Http(route.hosts(), route.path(), route.port()))
+                                .toList()));
     }
 
     private static Map<String, String> ulimits(GuestSetup guest) {

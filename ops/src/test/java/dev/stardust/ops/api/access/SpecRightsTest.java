@@ -21,8 +21,10 @@ import dev.stardust.ops.resource.Snapshots;
 import dev.stardust.ops.workload.snapshot.RecordFields;
 import dev.stardust.vm.spec.DeployOverrides;
 import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.spec.RunPolicy;
 import dev.stardust.vm.spec.VmSpec;
 import dev.stardust.vm.spec.device.DeviceKinds;
+import dev.stardust.vm.spec.network.HttpRoute;
 import dev.stardust.vm.state.BaseEntry;
 import dev.stardust.vm.state.ClusterState;
 import dev.stardust.vm.state.Kind;
@@ -34,6 +36,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.BiPredicate;
+import java.util.function.Function;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.function.Executable;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -51,7 +54,7 @@ class SpecRightsTest {
             extras.volumes.populate extras.folders.path extras.folders.readOnly extras.dedup extras.durability extras.imageVolumes
             workload.command workload.variables workload.folder workload.user workload.terminal workload.input workload.args workload.entrypoint
             workload.stored.version workload.stored.name workload.stored.variables extras.log.
-            extras.shares.path extras.shares.subpath extras.shares.readOnly extras.shares.populate
+            networks.cluster.http. extras.shares.path extras.shares.subpath extras.shares.readOnly extras.shares.populate
             """;
 
     /** Records that describe only the inside of a guest. */
@@ -73,7 +76,7 @@ class SpecRightsTest {
             """;
 
     private static final Grants ALL =
-            new Grants(List.of("/srv"), List.of("br0"), List.of("8000-8099"), null, true, true);
+            new Grants(List.of("/srv"), List.of("br0"), List.of("8000-8099"), null, true, true, null);
 
     private static Caller operator(String prefix, Grants grants) {
         return new Caller("ann", "1", Role.OPERATOR, prefix, grants);
@@ -102,6 +105,24 @@ class SpecRightsTest {
 
     private static void assertRefused(Caller caller, ResolvedSpec vm, String reason) {
         assertForbidden(() -> SpecRights.require(caller, vm), reason);
+    }
+
+    @Test
+    void eachHostNameNeedsAGrantForItsDomain() {
+        Caller caller = operator("own", new Grants(null, null, null, null, false, false, List.of("a.example")));
+        Function<String, VmEntry> routed = host -> VmEntry.builder()
+                .spec(vm("", null))
+                .rules(RunPolicy.builder()
+                        .http(List.of(new HttpRoute(List.of("a.example", host), "/", 80)))
+                        .build())
+                .build();
+
+        SpecRights.require(caller, routed.apply("x.y.a.example"));
+        SpecRights.require(Caller.ADMINISTRATOR, routed.apply("b.example"));
+        for (String foreign : List.of("b.example", "aa.example", "a.example.org")) {
+            assertForbidden(() -> SpecRights.require(caller, routed.apply(foreign)), foreign + " (--allow-domain)");
+            assertForbidden(() -> SpecRights.requireControl(caller, routed.apply(foreign)), "--allow-domain");
+        }
     }
 
     @Test
@@ -169,7 +190,7 @@ class SpecRightsTest {
 
     @Test
     void withoutNatTheDefaultIsAClusterNetwork() {
-        Caller caller = operator("own", new Grants(null, null, List.of("80"), null, false, false));
+        Caller caller = operator("own", new Grants(null, null, List.of("80"), null, false, false, null));
         for (String fields : List.of("networks: [{}]", "ports: ['80:80']", "networks: [{ports: ['80:80']}]")) {
             ResolvedSpec vm = vm(fields, caller.defaultNetwork());
             SpecRights.require(caller, vm);

@@ -174,6 +174,7 @@ class CopiedSettingsTest {
             entry("replicaGroup", "a relation between the VMs of a deployment"),
             entry("oneOffOf", "a copy must not be removed with the deployment of its original"),
             entry("rules.updateConfig", "it concerns the deploys of a whole entry"),
+            entry("rules.http", "a host name belongs to a deployment"),
             entry("rules.rollbackConfig", "it concerns the deploys of a whole entry"),
             entry("asked", "a digest of the deployment file"),
             entry("command", "a digest of the deployment file"),

@@ -19,7 +19,8 @@ import java.util.regex.Pattern;
  * @param names its DNS names besides the VM's own name: the name of its replica group, and its aliases
  * @param prefix the start of the VM's name and of its networks' names that DNS queries may omit; may be empty
  * @param egress the {@link EgressRule}s for traffic to the outside; null if all is allowed
- * @param http the requests that the ingress passes to the VM
+ * @param http the requests that the ingress passes to the VM. Only the settings of a {@code NetworkMember} have them: a VM's
+ *     entry stores them in its {@code RunPolicy}, because a change needs no restart
  */
 @RunsIn(NODE)
 public record ClusterInterface(
@@ -73,6 +74,10 @@ public record ClusterInterface(
     /** Returns the settings of a VM that also answers to the names of {@code vm}, which has these settings. */
     public ClusterInterface standingInFor(String vm) {
         return new ClusterInterface(networks, List.copyOf(namesOf(vm)), prefix, ports, egress, http);
+    }
+
+    public ClusterInterface withHttp(List<HttpRoute> routes) {
+        return new ClusterInterface(networks, names, prefix, ports, egress, routes);
     }
 
     /** Returns the settings without aliases and published ports. */

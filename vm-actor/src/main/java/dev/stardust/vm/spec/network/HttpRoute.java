@@ -5,6 +5,7 @@ import static dev.stardust.vm.platform.ProcessKind.NODE;
 import dev.stardust.vm.platform.RunsIn;
 import java.util.List;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 
 /**
  * The HTTP requests that the ingress passes to a VM. The constructor validates all text, because it ends up in the
@@ -30,6 +31,11 @@ public record HttpRoute(List<String> hosts, String path, int port) {
                 || port > 65_535) {
             throw new IllegalArgumentException("invalid host name, path or port of an HTTP route");
         }
+    }
+
+    /** Returns each name with the prefix, as in {@code shop.example.org/api}. */
+    public Stream<String> addresses() {
+        return hosts.stream().map(host -> host + path);
     }
 
     /** Returns whether this route has exactly that name and prefix. */
