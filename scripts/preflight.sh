@@ -151,14 +151,14 @@ packages_for() { # needs...
       node)
         packages_for qemu images
         # Only root can host cluster networks. Other users get an error when they first need virtiofsd.
-        [ "$(id -u)" -ne 0 ] || packages_for network wireguard virtiofsd
+        [ "$(id -u)" -ne 0 ] || packages_for network wireguard virtiofsd haproxy
         ;;
       demo)
         packages_for qemu images namespaces
         [ "$(id -u)" -ne 0 ] || packages_for network wireguard
         ;;
       test)
-        packages_for check linux lab wireguard containers qemu_img memcached browser registry ssh git
+        packages_for check linux lab wireguard containers qemu_img memcached browser registry ssh git haproxy pebble curl
         want iptables
         want xorriso
         want /usr/lib/ISOLINUX/isolinux.bin isolinux
@@ -238,7 +238,7 @@ packages_for() { # needs...
       ssh) want ssh openssh-client ;;
       borg) want borg borgbackup ;;
       mksquashfs) want mksquashfs squashfs-tools ;;
-      casync | fio | git | iperf3 | lintian | restic | zstd) want "$need" ;;
+      caddy | casync | curl | fio | git | haproxy | iperf3 | lintian | pebble | restic | wrk | zstd) want "$need" ;;
       *)
         echo "stardust: scripts/preflight.sh lists no packages for '$need'" >&2
         exit 1
@@ -269,6 +269,12 @@ preflight_tools() { # needs...
     if [[ $packages == *docker-registry* && -d /run/systemd/system ]]; then systemctl mask docker-registry >&2 || true; fi
     # memcached runs only in guests.
     if [[ $packages == *memcached* && -d /run/systemd/system ]]; then systemctl mask memcached >&2 || true; fi
+    # Nodes and benchmarks start their own proxies. Debian's services stay off, but the user can still enable them.
+    local proxies=() service
+    for service in haproxy caddy; do
+      if [[ " $packages " == *" $service "* && -d /run/systemd/system ]]; then proxies+=("$service"); fi
+    done
+    [ ${#proxies[@]} -eq 0 ] || systemctl --quiet mask "${proxies[@]}" >&2 || true
     # shellcheck disable=SC2086
     DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends $packages \
       >>/tmp/stardust-apt.$$.log 2>&1 || {
@@ -276,6 +282,9 @@ preflight_tools() { # needs...
       grep -m1 -B3 -A1 '^dpkg: error' /tmp/stardust-apt.$$.log >&2 || tail -5 /tmp/stardust-apt.$$.log >&2
       problem "apt-get could not install $packages" "see /tmp/stardust-apt.$$.log"
     }
+    if [ ${#proxies[@]} -gt 0 ]; then
+      { systemctl --quiet unmask "${proxies[@]}" && systemctl --quiet disable "${proxies[@]}"; } >&2 || true
+    fi
     [ -n "$preflight_failed" ] || rm -f /tmp/stardust-apt.$$.log
   fi
   # A node starts without them, and reports a missing program when a request needs it.

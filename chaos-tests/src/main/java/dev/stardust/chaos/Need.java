@@ -20,10 +20,12 @@ public enum Need {
     REGISTRY,
     BORG,
     BROWSER,
+    CADDY,
     CASYNC,
     CONTAINERS,
     FIO,
     GIT,
+    HAPROXY,
     IPERF3,
     LINTIAN,
     MEMCACHED,
@@ -32,6 +34,7 @@ public enum Need {
     RESTIC,
     SSH,
     WIREGUARD,
+    WRK,
     ZSTD;
 
     /** A command that needs more than the build tools. The launcher installs its needs before it runs the command. */

@@ -33,12 +33,16 @@ public record RouterEntry(
         busyPorts = busyPorts == null ? List.of() : List.copyOf(busyPorts);
     }
 
+    public RouterEntry withProxy(Proxy state) {
+        return new RouterEntry(slot, address, port, mtu, publicKey, problem, busyPorts, lacksTunnel, state);
+    }
+
     /**
      * The state of a host's proxy.
      *
      * @param problem why it does not serve all routes, with the remedy; or null
      * @param thumbprint the thumbprint with which it answers HTTP-01 challenges, or null
-     * @param certificates the {@link #digest} of the certificates that it serves
+     * @param certificates the {@link #digest} of the certificates that it serves; null if it is not running
      */
     public record Proxy(String problem, String thumbprint, String certificates) {
         /** Returns the hash of the serial numbers of certificates, which are given by id. */

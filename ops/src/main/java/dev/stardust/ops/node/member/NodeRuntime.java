@@ -1,5 +1,6 @@
 package dev.stardust.ops.node.member;
 
+import dev.stardust.vm.network.overlay.ClusterNetwork;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.ring.ChunkPeers;
 import dev.stardust.chunk.s3.BucketTier;
@@ -410,6 +411,10 @@ public final class NodeRuntime implements AutoCloseable {
 
     public MemoryRuntime memoryRuntime() {
         return memoryRuntime;
+    }
+
+    public ClusterNetwork clusterNetwork() {
+        return vms.clusterNetwork();
     }
 
     public FileSystemMeter fileSystems() {

@@ -1,5 +1,6 @@
 package dev.stardust.ops.node.member;
 
+import dev.stardust.vm.state.CertificateKeys;
 import dev.stardust.chunk.crypto.DataKey;
 import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.cluster.stream.StreamTransport;
@@ -172,6 +173,7 @@ final class VmRuntime {
                         settings.mtu(),
                         member.tlsStage().dialsTls()),
                 stateCache,
+                new CertificateKeys(member.keys()),
                 vm -> network.relays().gate(vm).packetsWait()));
         vmHost.services().enable(clusterNetwork);
         vmHost.services()
@@ -254,6 +256,10 @@ final class VmRuntime {
         Components.await("reading the cluster state", member.stateCache().current());
         clusterNetwork.start();
         replicas.mirrors().start();
+    }
+
+    ClusterNetwork clusterNetwork() {
+        return clusterNetwork;
     }
 
     synchronized FileSystemMeter fileSystems() {

@@ -35,6 +35,7 @@ public final class GaugeWiring {
                                 member.memoryRuntime().shortage(),
                                 out)),
                 collector("file-systems", (member, out) -> MemberGauges.fileSystems(member.fileSystems(), out)),
+                collector("ingress", (member, out) -> IngressMetrics.read(member.clusterNetwork(), out)),
                 collector("tiers", (member, out) -> MemberGauges.tiers(member.tiers(), out)),
                 collector(
                         "store",

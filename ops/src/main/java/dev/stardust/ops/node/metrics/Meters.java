@@ -1,5 +1,11 @@
 package dev.stardust.ops.node.metrics;
 
+import io.prometheus.metrics.model.registry.Collector;
+import io.prometheus.metrics.model.snapshots.ClassicHistogramBuckets;
+import io.prometheus.metrics.model.snapshots.HistogramSnapshot;
+import io.prometheus.metrics.model.snapshots.Labels;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import dev.stardust.cluster.metrics.Measurements.Counted;
 import dev.stardust.cluster.metrics.Measurements.Timed;
 import io.micrometer.core.instrument.Counter;
@@ -73,13 +79,37 @@ final class Meters {
     }
 
     /** Samples are registered for one scrape only, so a value that is no longer known disappears. */
-    String scrape(List<Samples.Sample> samples) {
-        List<Meter> meters = samples.stream().map(this::register).toList();
+    String scrape(List<Samples> groups) {
+        List<Meter> meters = groups.stream().flatMap(group -> group.all().stream()).map(this::register).toList();
+        List<Collector> histograms = groups.stream()
+                .flatMap(group -> group.histograms().stream())
+                .collect(Collectors.groupingBy(Samples.Histogram::name))
+                .values()
+                .stream()
+                .map(Meters::collector)
+                .toList();
+        histograms.forEach(registry.getPrometheusRegistry()::register);
         try {
             return registry.scrape();
         } finally {
             meters.forEach(registry::remove);
+            histograms.forEach(registry.getPrometheusRegistry()::unregister);
         }
+    }
+
+    /** Micrometer cannot take buckets that another process has counted. */
+    private static Collector collector(List<Samples.Histogram> series) {
+        HistogramSnapshot.Builder histogram = HistogramSnapshot.builder()
+                .name(PREFIX + series.get(0).name())
+                .help(series.get(0).help());
+        for (Samples.Histogram one : series) {
+            List<Double> bounds = Stream.concat(one.bounds().stream(), Stream.of(Double.POSITIVE_INFINITY)).toList();
+            histogram.dataPoint(HistogramSnapshot.HistogramDataPointSnapshot.builder()
+                    .labels(Labels.of(one.labels().toArray(String[]::new)))
+                    .classicHistogramBuckets(ClassicHistogramBuckets.of(bounds, one.buckets()))
+                    .build());
+        }
+        return histogram::build;
     }
 
     /** Micrometer refers to a counter's source only weakly, so the source is the registry. */

@@ -88,7 +88,7 @@ public final class NodeMetrics implements Monitoring, Measurements.Listener {
                         done -> {
                             applyPending();
                             return meters.scrape(groups.stream()
-                                    .flatMap(group -> group.join().all().stream())
+                                    .map(CompletableFuture::join)
                                     .toList());
                         },
                         registryLane);

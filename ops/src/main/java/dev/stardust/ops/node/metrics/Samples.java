@@ -8,6 +8,10 @@ final class Samples {
     /** @param labels alternating names and values */
     record Sample(String name, String help, double value, List<String> labels, boolean isCounter) {}
 
+    /** @param buckets the count for each upper bound, without the lower buckets, and then the rest */
+    record Histogram(String name, String help, List<Double> bounds, List<Long> buckets, List<String> labels) {}
+
+    private final List<Histogram> histograms = new ArrayList<>();
     private final List<Sample> all = new ArrayList<>();
 
     void add(String name, String help, Number value, String... labels) {
@@ -21,6 +25,14 @@ final class Samples {
 
     void flag(String name, String help, boolean value, String... labels) {
         add(name, help, value ? 1 : 0, labels);
+    }
+
+    void histogram(String name, String help, List<Double> bounds, List<Long> buckets, String... labels) {
+        histograms.add(new Histogram(name, help, bounds, buckets, List.of(labels)));
+    }
+
+    List<Histogram> histograms() {
+        return List.copyOf(histograms);
     }
 
     List<Sample> all() {

@@ -3,6 +3,9 @@ package dev.stardust.vm.network.overlay;
 import static dev.stardust.vm.spec.network.Subnet.text;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.vm.network.overlay.proxy.RouteCounts;
+import dev.stardust.vm.state.CertificateKeys;
+import dev.stardust.vm.state.IngressEntry;
 import dev.stardust.chunk.store.file.ProcessUser;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
@@ -43,8 +46,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * This host's part of the cluster network. It has a router while the cluster has members, and does nothing otherwise.
- * Thread-safe; methods block unless they say otherwise.
+ * This host's part of the cluster network. It has a router while the cluster has members or an ingress, and
+ * does nothing otherwise. Thread-safe; methods block unless they say otherwise.
  */
 public final class ClusterNetwork implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ClusterNetwork.class);
@@ -93,11 +96,11 @@ public final class ClusterNetwork implements AutoCloseable {
     private Lane.Scheduled wakePoll;
 
     /** @param wake requests that a sleeping VM wakes; must not block */
-    public ClusterNetwork(Host host, StateCache stateCache, Consumer<String> wake) {
+    public ClusterNetwork(Host host, StateCache stateCache, CertificateKeys keys, Consumer<String> wake) {
         this.host = host;
         this.stateCache = stateCache;
         this.wake = wake;
-        reconciler = new Reconciler(host, stateCache, this::onChange, () -> lane.offer(this::restoreHostRules));
+        reconciler = new Reconciler(host, stateCache, keys, this::onChange, () -> lane.offer(this::restoreHostRules));
         service = new ServiceReporter(host.id(), stateCache);
     }
 
@@ -174,6 +177,7 @@ public final class ClusterNetwork implements AutoCloseable {
     private boolean isInUse(ClusterState state) {
         return state.hosts().containsKey(host.id())
                 && (!reconciler.attached.isEmpty()
+ || IngressEntry.of(state).isPresent()
                         || state.all(Kind.ADDRESSES).keySet().stream()
                                 .anyMatch(vm -> NetworkMember.find(state, vm).isPresent()));
     }
@@ -491,6 +495,11 @@ public final class ClusterNetwork implements AutoCloseable {
     public long outsidePackets(String vm) {
         Integer address = reconciler.attached.get(vm);
         return address == null ? 0 : reconciler.router().packets(RouterRules.outsideCounter(address));
+    }
+
+    /** Returns the requests that this host's proxy has counted for each route. */
+    public List<RouteCounts> routeCounts() throws IOException {
+        return reconciler.proxy().counts();
     }
 
     public Refused refused(String vm) {

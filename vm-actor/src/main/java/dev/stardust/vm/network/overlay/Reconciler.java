@@ -1,5 +1,9 @@
 package dev.stardust.vm.network.overlay;
 
+import dev.stardust.vm.network.overlay.proxy.IngressProxy;
+import dev.stardust.vm.network.overlay.proxy.ProxyPlan;
+import dev.stardust.vm.state.CertificateKeys;
+import dev.stardust.vm.state.IngressEntry;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.stream.DatagramSize;
@@ -65,7 +69,9 @@ final class Reconciler {
     private final Runnable rulesDeleted;
     private final Map<String, Optional<String>> resolvedHosts = new HashMap<>();
     private final PortReservations reservations = new PortReservations();
+    private final CertificateKeys keys;
     private volatile Router router;
+    private volatile IngressProxy proxy;
     private NatRulesMonitor monitor;
     private CompletableFuture<?> publishing = CompletableFuture.completedFuture(null);
     private RouterPlan applied;
@@ -80,12 +86,22 @@ final class Reconciler {
      * @param changed requests another {@link #reconcile}
      * @param rulesDeleted called when the node's table may have been deleted from the host
      */
-    Reconciler(ClusterNetwork.Host host, StateCache stateCache, Runnable changed, Runnable rulesDeleted) {
+    Reconciler(ClusterNetwork.Host host, StateCache stateCache, CertificateKeys keys, Runnable changed, Runnable rulesDeleted) {
         this.changed = changed;
         this.host = host;
         this.stateCache = stateCache;
         this.rulesDeleted = rulesDeleted;
         router = new Router(RouterNames.of(host.id()), host.cluster());
+        this.keys = keys;
+        proxy = newProxy();
+    }
+
+    private IngressProxy newProxy() {
+        return new IngressProxy(router.names.proxyDirectory(), router.names.namespace(), keys, changed);
+    }
+
+    IngressProxy proxy() {
+        return proxy;
     }
 
     Router router() {
@@ -130,7 +146,7 @@ final class Reconciler {
             LOG.warn("this host cannot join the cluster network: {}", problem);
         }
         RouterEntry stored = stateCache.now().all(Kind.ROUTERS).get(host.id());
-        if (stored == null || !stored.equals(entry(stored.slot(), problem))) {
+        if (stored == null || !stored.equals(entry(stored.slot(), problem).withProxy(proxyReport()))) {
             publishLater();
         }
     }
@@ -175,6 +191,7 @@ final class Reconciler {
             firewallCheckedNs = System.nanoTime();
         }
         router.apply(plan, reservations.held(), state.living());
+        proxy.follow(plan.proxy());
         if (monitor == null) {
             monitor = new NatRulesMonitor(router.names.hostTable(), rulesDeleted);
         }
@@ -225,9 +242,32 @@ final class Reconciler {
                 null);
     }
 
+    /** Returns null while the ingress is disabled, and until the proxy has started. */
+    private RouterEntry.Proxy proxyReport() {
+        if (IngressEntry.of(stateCache.now()).isEmpty()) {
+            return null;
+        }
+        if (problem != null && applied == null) {
+            return new RouterEntry.Proxy("it has no router: " + problem, null, null);
+        }
+        Map<String, String> busy = busyPorts;
+        return ProxyPlan.PORTS.stream()
+                .map(Object::toString)
+                .filter(busy::containsKey)
+                .findFirst()
+                .map(port -> new RouterEntry.Proxy(
+                        "cannot open port " + port + ": " + busy.get(port) + ". Stop the program that uses it",
+                        null,
+                        proxy.report().map(RouterEntry.Proxy::certificates).orElse(null)))
+                .or(proxy::report)
+                // The proxy of a restarted node is still as the entry describes it.
+                .or(() -> stateCache.now().find(Kind.ROUTERS, host.id()).map(RouterEntry::proxy))
+                .orElse(null);
+    }
+
     /** Stores this host's entry. The first one has no address, and only claims a slot. */
     CompletableFuture<?> publish() {
-        RouterEntry now = entry(0, problem);
+        RouterEntry now = entry(0, problem).withProxy(proxyReport());
         boolean first = !hasSlot();
         int preferred = first ? router.existingSlot() : 0;
         return stateCache
@@ -281,6 +321,7 @@ final class Reconciler {
         routers.keySet().retainAll(state.hosts().keySet());
         routers.keySet().removeAll(state.all(Kind.REMOVED).keySet());
         routers.values().removeIf(peer -> peer.address() == null);
+        routers.replaceAll((id, peer) -> peer.withProxy(null)); // A new certificate must not touch the tunnel.
         routers.put(host.id(), entry(stored.slot(), tunnelProblem));
         List<NetworkMember> members = NetworkMember.all(state);
         Set<Integer> ports = new HashSet<>();
@@ -302,14 +343,16 @@ final class Reconciler {
                 ports,
                 Set.copyOf(held),
                 Map.copyOf(handedTo),
-                nodes(state));
+                nodes(state),
+ ProxyPlan.of(state).orElse(null));
     }
 
     private void reservePorts(RouterPlan plan) {
         Set<PortForward> wanted = plan.published().values().stream()
                 .flatMap(List::stream)
                 .map(backend -> PortReservations.listener(backend.port().port()))
-                .collect(Collectors.toSet());
+                .collect(Collectors.toCollection(HashSet::new));
+        plan.proxyPorts().forEach(port -> wanted.add(PortReservations.listener(new PortForward(port, port, PortForward.EVERYWHERE, null))));
         Map<String, String> busy = new TreeMap<>();
         reservations.hold(wanted).forEach((port, why) -> busy.put(PublishedPort.key(port), why));
         busyPorts = busy;
@@ -317,6 +360,7 @@ final class Reconciler {
 
     /** Releases what this process holds. The router keeps working. */
     void release() {
+        proxy.close();
         reservations.hold(List.of());
         if (monitor != null) {
             monitor.close();
@@ -327,6 +371,7 @@ final class Reconciler {
     void removeRouter() throws IOException {
         release();
         router.services.stopStarting();
+        proxy = newProxy();
         Router.remove(router.names);
         router = new Router(router.names, host.cluster());
         attached.clear();

@@ -3,6 +3,7 @@ package dev.stardust.vm.network.overlay;
 import static dev.stardust.vm.spec.network.Subnet.text;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.vm.network.overlay.proxy.IngressProxy;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.vm.network.ConnectionLimits;
 import dev.stardust.vm.network.NetworkNamespace;
@@ -257,6 +258,7 @@ final class Router {
         if (!names.namespace().exists()) {
             return;
         }
+        IngressProxy.remove(names.proxyDirectory());
         RouterServices.stop(names);
         Tunnel.remove(names);
         Uplink.remove(names);

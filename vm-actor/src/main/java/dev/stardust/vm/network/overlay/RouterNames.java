@@ -36,6 +36,10 @@ record RouterNames(String id) {
         return Path.of("/run/stardust-router-" + id);
     }
 
+    Path proxyDirectory() {
+        return directory().resolve("proxy");
+    }
+
     String hostTable() {
         return "stardust_router_" + id;
     }

@@ -2,6 +2,10 @@ package dev.stardust.vm.network.overlay;
 
 import static dev.stardust.vm.spec.network.Subnet.text;
 
+import dev.stardust.vm.network.overlay.proxy.ProxyPlan;
+import dev.stardust.vm.spec.network.HttpRoute;
+import dev.stardust.vm.spec.network.PortForward;
+import java.util.HashMap;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.vm.network.overlay.dns.Zone;
 import dev.stardust.vm.spec.network.PublishedPort;
@@ -24,6 +28,7 @@ import java.util.TreeMap;
  * @param held the addresses of the sleeping VMs, whose packets wait
  * @param handedTo the target host of each address whose migration the cluster state does not show yet
  * @param nodes the IPv4 addresses and ports of all nodes, including those without a router
+ * @param proxy null while the ingress is disabled
  */
 record RouterPlan(
         ClusterSubnet subnet,
@@ -33,7 +38,8 @@ record RouterPlan(
         Set<Integer> attached,
         Set<Integer> held,
         Map<Integer, String> handedTo,
-        Set<HostAddress> nodes) {
+        Set<HostAddress> nodes,
+ ProxyPlan proxy) {
     /** Marks the routes of a plan, so that a restarted node can list them. */
     static final int PROTOCOL = 83;
 
@@ -98,6 +104,33 @@ record RouterPlan(
             return serving.isEmpty() ? backends : serving;
         });
         return ports;
+    }
+
+    /** Returns the VMs of each route of the ingress that has any, as if they published the route's internal port. */
+    Map<ProxyPlan.Route, List<Backend>> routed() {
+        if (proxy == null) {
+            return Map.of();
+        }
+        Map<List<String>, ProxyPlan.Route> routes = new HashMap<>();
+        proxy.routes().forEach(route -> routes.put(List.of(route.deployment(), route.host(), route.path()), route));
+        Map<ProxyPlan.Route, List<Backend>> backends = new LinkedHashMap<>();
+        for (NetworkMember vm : members) {
+            for (HttpRoute http : vm.settings().http()) {
+                for (String host : http.hosts()) {
+                    ProxyPlan.Route route = routes.get(List.of(vm.deployment(), host, http.path()));
+                    if (route != null) {
+                        PublishedPort port = new PublishedPort(new PortForward(route.port(), http.port()), false);
+                        backends.computeIfAbsent(route, key -> new ArrayList<>()).add(new Backend(vm, port));
+                    }
+                }
+            }
+        }
+        return backends;
+    }
+
+    /** Returns the host's ports that lead to the proxy. */
+    List<Integer> proxyPorts() {
+        return proxy == null ? List.of() : ProxyPlan.PORTS;
     }
 
     /** Returns those backends of a port that get new connections. */

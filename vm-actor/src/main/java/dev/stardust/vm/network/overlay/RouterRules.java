@@ -2,6 +2,7 @@ package dev.stardust.vm.network.overlay;
 
 import static dev.stardust.vm.spec.network.Subnet.text;
 
+import dev.stardust.vm.network.overlay.proxy.ProxyPlan;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.vm.network.overlay.RouterPlan.Backend;
 import dev.stardust.vm.network.overlay.dns.NameServer;
@@ -36,6 +37,8 @@ final class RouterRules {
     private static final String FROM_VM = "iifname \"" + RouterNames.PORTS + "*\" ";
     private static final String FROM_TUNNEL = "iifname \"" + RouterNames.TUNNEL + "\" ";
     private static final String FROM_UPLINK = "iifname \"" + RouterNames.UPLINK + "\" ";
+    private static final String FROM_PROXY = "meta skuid " + ProxyPlan.USER + " ";
+    private static final int ROUTED_MARK = 0x53;
     private static final String TCP_OR_UDP = "meta l4proto { tcp, udp } ";
     private static final int MAX_RESOLVED = 4096;
 
@@ -52,6 +55,7 @@ final class RouterRules {
         RouterRules rules = new RouterRules(plan);
         rules.addSets();
         rules.addBaseChains();
+        rules.addProxy();
         plan.local().forEach(rules::addVm);
         plan.local().stream()
                 .filter(vm -> vm.cloned() || !vm.swap().seen().isEmpty())
@@ -90,6 +94,8 @@ final class RouterRules {
         swaps("out");
         sources();
         chainsOfPorts();
+        Collection<String> proxyPorts = table.elements("set", "proxy_ports", "inet_service");
+        plan.proxyPorts().forEach(port -> proxyPorts.add(port.toString()));
         Collection<String> nodes = table.elements("set", "nodes", "ipv4_addr . inet_service");
         for (HostAddress node : plan.nodes()) {
             IntStream.range(0, RouterPlan.NODE_PORTS)
@@ -139,6 +145,7 @@ final class RouterRules {
                                 + "th dport 53 accept",
                         FROM_VM + "ip daddr " + gateway + " icmp type echo-request accept",
                         FROM_TUNNEL + "ip saddr " + hosts + " udp dport " + NameServer.ECHO_PORT + " accept",
+                        FROM_UPLINK + "ip daddr " + own + " tcp dport @proxy_ports accept",
                         FROM_UPLINK + "ct state new meta l4proto tcp reject with tcp reset",
                         FROM_UPLINK + "ct state new reject"));
         table.chain(
@@ -171,29 +178,56 @@ final class RouterRules {
                 + "th dport != { 53, 67 } ";
     }
 
-    /** The replicas of a port differ in their guest port or mode only while an update changes it. */
     private List<String> publishing() {
         List<String> rules = new ArrayList<>(List.of(toHostGateway() + "dnat to " + text(plan.uplinkAddress())));
-        plan.published().values().forEach(all -> {
-            List<Backend> serving = RouterPlan.serving(all);
-            int remaining = serving.size();
-            Map<String, List<Backend>> groups = serving.stream()
-                    .collect(Collectors.groupingBy(
-                            backend -> backend.port().toString(), TreeMap::new, Collectors.toList()));
-            for (List<Backend> group : groups.values()) {
-                PortForward port = group.get(0).port().port();
-                rules.add(FROM_UPLINK + port.transport() + " dport " + port.hostPort()
-                        + (remaining == group.size() ? "" : " numgen random mod " + remaining + " < " + group.size())
-                        + (group.get(0).port().hostMode() ? "" : " ct mark set 1")
-                        + " dnat to numgen inc mod " + group.size() + " map { "
-                        + IntStream.range(0, group.size())
-                                .mapToObj(i -> i + " : " + group.get(i).vm().addressText())
-                                .collect(Collectors.joining(", "))
-                        + " } : " + port.guestPort());
-                remaining -= group.size();
-            }
-        });
+        plan.published().values().forEach(all -> balancing(all).forEach(rule -> rules.add(FROM_UPLINK + rule)));
         return rules;
+    }
+
+    /** The replicas of a port differ in their guest port or mode only while an update changes it. */
+    private static List<String> balancing(List<Backend> all) {
+        List<String> rules = new ArrayList<>();
+        List<Backend> serving = RouterPlan.serving(all);
+        int remaining = serving.size();
+        Map<String, List<Backend>> groups = serving.stream()
+                .collect(Collectors.groupingBy(backend -> backend.port().toString(), TreeMap::new, Collectors.toList()));
+        for (List<Backend> group : groups.values()) {
+            PortForward port = group.get(0).port().port();
+            rules.add(port.transport() + " dport " + port.hostPort()
+                    + (remaining == group.size() ? "" : " numgen random mod " + remaining + " < " + group.size())
+                    + (group.get(0).port().hostMode() ? "" : " ct mark set 1")
+                    + " dnat to numgen inc mod " + group.size() + " map { "
+                    + IntStream.range(0, group.size())
+                            .mapToObj(i -> i + " : " + group.get(i).vm().addressText())
+                            .collect(Collectors.joining(", "))
+                    + " } : " + port.guestPort());
+            remaining -= group.size();
+        }
+        return rules;
+    }
+
+    /** Balances the proxy's connections like those of a published port, and lets its user open no others. */
+    private void addProxy() {
+        Collection<String> routes = table.elements("map", "routes", "ipv4_addr . inet_service : verdict");
+        plan.routed().forEach((route, backends) -> {
+            String chain = "route_" + Integer.toHexString(route.address()) + "_" + route.port();
+            routes.add(text(route.address()) + " . " + route.port() + " : goto " + chain);
+            table.chain(chain, "", balancing(backends));
+        });
+        table.chain(
+                "proxy_balance",
+                "type nat hook output priority -100;",
+                List.of(FROM_PROXY + "ip daddr . tcp dport vmap @routes"));
+        table.chain(
+                "proxy_confine",
+                "type filter hook output priority 0;",
+                List.of(
+                        // Inside WireGuard, a packet passes this chain again after VXLAN has wrapped it.
+                        FROM_PROXY + "meta mark " + ROUTED_MARK + " accept",
+                        FROM_PROXY + "ct status dnat meta mark set " + ROUTED_MARK + " accept",
+                        FROM_PROXY + "ct direction reply accept",
+                        FROM_PROXY + "ct state new tcp flags & (syn | ack) == syn reject with tcp reset",
+                        FROM_PROXY + "drop"));
     }
 
     /** Translates before the first rule and after the last, so that all others see only real addresses. */
@@ -226,13 +260,14 @@ final class RouterRules {
         table.chain(chain, "", rules);
     }
 
-    /** Keeps a clone from reaching its original through a published port, and ends the connections that it has inherited. */
+    /** Keeps a clone from reaching its original through a published port or the ingress, and ends the connections that it has inherited. */
     private List<String> cloneRules() {
         List<String> rules = new ArrayList<>(List.of("tcp flags & (syn | rst) == 0 reject with tcp reset"));
         Set<String> ports = new TreeSet<>();
         plan.members().forEach(vm -> vm.settings()
                 .ports()
                 .forEach(port -> ports.add(Integer.toString(port.port().hostPort()))));
+        plan.proxyPorts().forEach(port -> ports.add(port.toString()));
         Set<String> hosts = plan.nodes().stream().map(HostAddress::host).collect(Collectors.toCollection(TreeSet::new));
         if (!ports.isEmpty() && !hosts.isEmpty()) {
             rules.add(TCP_OR_UDP + "ip daddr { " + String.join(", ", hosts) + " } th dport { "

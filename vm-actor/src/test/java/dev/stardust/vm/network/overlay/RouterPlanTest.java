@@ -53,7 +53,7 @@ class RouterPlanTest {
                 attached,
                 held,
                 handedTo,
-                Set.of());
+                Set.of(), null);
     }
 
     private static RouterPlan plan(List<NetworkMember> members) {
@@ -123,7 +123,7 @@ class RouterPlanTest {
     @Test
     void encryptingHostNeverRoutesToAPlainOne() {
         Map<String, RouterEntry> routers = Map.of("a", router(0, "key"), "b", router(1, "key"), "c", router(2, null));
-        RouterPlan plan = new RouterPlan(SUBNET, "a", routers, List.of(), Set.of(), Set.of(), Map.of(), Set.of());
+        RouterPlan plan = new RouterPlan(SUBNET, "a", routers, List.of(), Set.of(), Set.of(), Map.of(), Set.of(), null);
         assertEquals(Set.of("b"), plan.peers().keySet());
         assertEquals(1499, plan.pathMtu());
     }

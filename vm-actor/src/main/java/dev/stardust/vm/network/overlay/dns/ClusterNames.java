@@ -23,6 +23,7 @@ final class ClusterNames {
     private final Map<String, List<NetworkMember>> byName = new HashMap<>();
     private final Map<String, NetworkMember> byReverseName = new HashMap<>();
     private final Map<String, NetworkMember> clients = new HashMap<>();
+    private final Set<String> routed = new HashSet<>();
 
     /** For each network of a clone or a confined copy, the names of all that copy's networks without its prefix. */
     private final Map<String, Set<String>> copiedNetworks = new HashMap<>();
@@ -35,6 +36,7 @@ final class ClusterNames {
                             name, key -> new ArrayList<>())
                     .add(member));
             byReverseName.put(reverseName(member.address()), member);
+            member.settings().http().forEach(route -> routed.addAll(route.hosts()));
             if (member.inCopy()) {
                 Set<String> plain = byCopy.computeIfAbsent(member.deployment(), copy -> new HashSet<>());
                 for (String network : member.settings().networks()) {
@@ -46,6 +48,11 @@ final class ClusterNames {
                 clients.put(member.addressText(), member);
             }
         }
+    }
+
+    /** Returns whether a name leads to a member through the ingress. */
+    boolean isRouted(String name) {
+        return routed.contains(name);
     }
 
     /** Returns the VMs on this host, by address. */

@@ -64,6 +64,11 @@ record Responder(Upstream upstream, Consumer<String> firewall, Consumer<NetworkM
         if (found.isPresent()) {
             return Optional.of(addresses(query, found.get(), client.swap()));
         }
+        // The name may lead to the ingress through an address that the router does not know, such as a load balancer's.
+        if (client.cloned() && names.isRouted(name)) {
+            refused.accept(client);
+            return Optional.of(response(query, Rcode.NXDOMAIN));
+        }
         // A rule for a range or a port is useless without the names of its servers.
         if (client.settings().egress() != null
                 && client.settings().egressRules().stream()

@@ -10,7 +10,7 @@ import java.util.stream.Collectors;
 /** The members of the cluster network, as the node passes them to its name server. */
 public record Zone(List<Entry> entries) {
     /** Changes with the rules for names, so that a node replaces a name server that an earlier version has started. */
-    public static final String VERSION = "zone-2";
+    public static final String VERSION = "zone-3";
 
     /** Programs such as nginx keep an address for much longer than its TTL. */
     private static final long LEAST_ALLOWED_S = 6 * 3600;
