@@ -9,23 +9,23 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 
 /** A named network namespace in which a test can run programs and threads. */
-final class Netns implements AutoCloseable {
+public final class Netns implements AutoCloseable {
     private final ProcessRunner runner = new ProcessRunner();
     private final ExecutorService threads = Executors.newCachedThreadPool();
     private final String name;
 
-    Netns(String role) {
+    public Netns(String role) {
         name = "sdtest-" + ProcessHandle.current().pid() + "-" + role;
         runner.run("ip", "netns", "add", name);
         run("ip link set lo up");
     }
 
-    String name() {
+    public String name() {
         return name;
     }
 
     /** Returns a runner that executes programs in this namespace. */
-    CommandRunner runner() {
+    public CommandRunner runner() {
         return (command, input) -> {
             List<String> inside = new ArrayList<>(List.of("ip", "netns", "exec", name));
             inside.addAll(command);
@@ -33,7 +33,7 @@ final class Netns implements AutoCloseable {
         };
     }
 
-    String run(String command) {
+    public String run(String command) {
         return runner().run(command.split(" "));
     }
 
@@ -45,7 +45,7 @@ final class Netns implements AutoCloseable {
         });
     }
 
-    <T> T call(Callable<T> work) throws Exception {
+    public <T> T call(Callable<T> work) throws Exception {
         try {
             return start(work).get();
         } catch (ExecutionException e) {

@@ -1,6 +1,5 @@
 package dev.stardust.ops.node.member;
 
-import dev.stardust.vm.network.overlay.ClusterNetwork;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.chunk.ring.ChunkPeers;
 import dev.stardust.chunk.s3.BucketTier;

@@ -1,6 +1,5 @@
 package dev.stardust.ops.node.member;
 
-import dev.stardust.vm.state.CertificateKeys;
 import dev.stardust.chunk.crypto.DataKey;
 import dev.stardust.chunk.ring.RingTier;
 import dev.stardust.cluster.stream.StreamTransport;
@@ -55,6 +54,7 @@ import dev.stardust.vm.platform.DataLayout;
 import dev.stardust.vm.snapshot.sleep.SleepImage;
 import dev.stardust.vm.spec.driver.Accelerator;
 import dev.stardust.vm.state.ArrivalEntry;
+import dev.stardust.vm.state.CertificateKeys;
 import dev.stardust.vm.state.Kind;
 import dev.stardust.vm.state.NetworkMember;
 import dev.stardust.vm.state.StateCache;

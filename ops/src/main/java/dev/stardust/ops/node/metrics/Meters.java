@@ -1,11 +1,5 @@
 package dev.stardust.ops.node.metrics;
 
-import io.prometheus.metrics.model.registry.Collector;
-import io.prometheus.metrics.model.snapshots.ClassicHistogramBuckets;
-import io.prometheus.metrics.model.snapshots.HistogramSnapshot;
-import io.prometheus.metrics.model.snapshots.Labels;
-import java.util.stream.Collectors;
-import java.util.stream.Stream;
 import dev.stardust.cluster.metrics.Measurements.Counted;
 import dev.stardust.cluster.metrics.Measurements.Timed;
 import io.micrometer.core.instrument.Counter;
@@ -18,9 +12,15 @@ import io.micrometer.core.instrument.binder.system.FileDescriptorMetrics;
 import io.micrometer.core.instrument.binder.system.UptimeMetrics;
 import io.micrometer.prometheusmetrics.PrometheusConfig;
 import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
+import io.prometheus.metrics.model.registry.Collector;
+import io.prometheus.metrics.model.snapshots.ClassicHistogramBuckets;
+import io.prometheus.metrics.model.snapshots.HistogramSnapshot;
+import io.prometheus.metrics.model.snapshots.Labels;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** A node's Micrometer registry, with the names and buckets of its counters and histograms. Not thread-safe. */
 final class Meters {
@@ -80,7 +80,10 @@ final class Meters {
 
     /** Samples are registered for one scrape only, so a value that is no longer known disappears. */
     String scrape(List<Samples> groups) {
-        List<Meter> meters = groups.stream().flatMap(group -> group.all().stream()).map(this::register).toList();
+        List<Meter> meters = groups.stream()
+                .flatMap(group -> group.all().stream())
+                .map(this::register)
+                .toList();
         List<Collector> histograms = groups.stream()
                 .flatMap(group -> group.histograms().stream())
                 .collect(Collectors.groupingBy(Samples.Histogram::name))
@@ -103,7 +106,8 @@ final class Meters {
                 .name(PREFIX + series.get(0).name())
                 .help(series.get(0).help());
         for (Samples.Histogram one : series) {
-            List<Double> bounds = Stream.concat(one.bounds().stream(), Stream.of(Double.POSITIVE_INFINITY)).toList();
+            List<Double> bounds = Stream.concat(one.bounds().stream(), Stream.of(Double.POSITIVE_INFINITY))
+                    .toList();
             histogram.dataPoint(HistogramSnapshot.HistogramDataPointSnapshot.builder()
                     .labels(Labels.of(one.labels().toArray(String[]::new)))
                     .classicHistogramBuckets(ClassicHistogramBuckets.of(bounds, one.buckets()))

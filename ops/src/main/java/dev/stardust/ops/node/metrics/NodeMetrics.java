@@ -87,9 +87,8 @@ public final class NodeMetrics implements Monitoring, Measurements.Listener {
                 .thenApplyAsync(
                         done -> {
                             applyPending();
-                            return meters.scrape(groups.stream()
-                                    .map(CompletableFuture::join)
-                                    .toList());
+                            return meters.scrape(
+                                    groups.stream().map(CompletableFuture::join).toList());
                         },
                         registryLane);
     }

@@ -3,9 +3,6 @@ package dev.stardust.vm.network.overlay;
 import static dev.stardust.vm.spec.network.Subnet.text;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.vm.network.overlay.proxy.RouteCounts;
-import dev.stardust.vm.state.CertificateKeys;
-import dev.stardust.vm.state.IngressEntry;
 import dev.stardust.chunk.store.file.ProcessUser;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
@@ -13,6 +10,7 @@ import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.vm.network.overlay.dns.Zone;
+import dev.stardust.vm.network.overlay.proxy.RouteCounts;
 import dev.stardust.vm.platform.Programs;
 import dev.stardust.vm.spec.network.EgressRule;
 import dev.stardust.vm.spec.network.GuestNic;
@@ -20,8 +18,10 @@ import dev.stardust.vm.spec.network.NetworkException;
 import dev.stardust.vm.spec.network.PublishedPort;
 import dev.stardust.vm.spec.network.Subnet;
 import dev.stardust.vm.state.AddressSwap;
+import dev.stardust.vm.state.CertificateKeys;
 import dev.stardust.vm.state.ClusterState;
 import dev.stardust.vm.state.ClusterSubnet;
+import dev.stardust.vm.state.IngressEntry;
 import dev.stardust.vm.state.Kind;
 import dev.stardust.vm.state.NetworkClaims;
 import dev.stardust.vm.state.NetworkMember;
@@ -177,7 +177,7 @@ public final class ClusterNetwork implements AutoCloseable {
     private boolean isInUse(ClusterState state) {
         return state.hosts().containsKey(host.id())
                 && (!reconciler.attached.isEmpty()
- || IngressEntry.of(state).isPresent()
+                        || IngressEntry.of(state).isPresent()
                         || state.all(Kind.ADDRESSES).keySet().stream()
                                 .anyMatch(vm -> NetworkMember.find(state, vm).isPresent()));
     }

@@ -1,18 +1,18 @@
 package dev.stardust.vm.network.overlay;
 
-import dev.stardust.vm.network.overlay.proxy.IngressProxy;
-import dev.stardust.vm.network.overlay.proxy.ProxyPlan;
-import dev.stardust.vm.state.CertificateKeys;
-import dev.stardust.vm.state.IngressEntry;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.stream.DatagramSize;
 import dev.stardust.vm.network.NatRulesMonitor;
+import dev.stardust.vm.network.overlay.proxy.IngressProxy;
+import dev.stardust.vm.network.overlay.proxy.ProxyPlan;
 import dev.stardust.vm.spec.network.NetworkException;
 import dev.stardust.vm.spec.network.PortForward;
 import dev.stardust.vm.spec.network.PublishedPort;
+import dev.stardust.vm.state.CertificateKeys;
 import dev.stardust.vm.state.ClusterState;
 import dev.stardust.vm.state.ClusterSubnet;
+import dev.stardust.vm.state.IngressEntry;
 import dev.stardust.vm.state.Kind;
 import dev.stardust.vm.state.NetworkClaims;
 import dev.stardust.vm.state.NetworkMember;
@@ -86,7 +86,12 @@ final class Reconciler {
      * @param changed requests another {@link #reconcile}
      * @param rulesDeleted called when the node's table may have been deleted from the host
      */
-    Reconciler(ClusterNetwork.Host host, StateCache stateCache, CertificateKeys keys, Runnable changed, Runnable rulesDeleted) {
+    Reconciler(
+            ClusterNetwork.Host host,
+            StateCache stateCache,
+            CertificateKeys keys,
+            Runnable changed,
+            Runnable rulesDeleted) {
         this.changed = changed;
         this.host = host;
         this.stateCache = stateCache;
@@ -344,7 +349,7 @@ final class Reconciler {
                 Set.copyOf(held),
                 Map.copyOf(handedTo),
                 nodes(state),
- ProxyPlan.of(state).orElse(null));
+                ProxyPlan.of(state).orElse(null));
     }
 
     private void reservePorts(RouterPlan plan) {
@@ -352,7 +357,9 @@ final class Reconciler {
                 .flatMap(List::stream)
                 .map(backend -> PortReservations.listener(backend.port().port()))
                 .collect(Collectors.toCollection(HashSet::new));
-        plan.proxyPorts().forEach(port -> wanted.add(PortReservations.listener(new PortForward(port, port, PortForward.EVERYWHERE, null))));
+        plan.proxyPorts()
+                .forEach(port -> wanted.add(
+                        PortReservations.listener(new PortForward(port, port, PortForward.EVERYWHERE, null))));
         Map<String, String> busy = new TreeMap<>();
         reservations.hold(wanted).forEach((port, why) -> busy.put(PublishedPort.key(port), why));
         busyPorts = busy;

@@ -3,11 +3,11 @@ package dev.stardust.vm.network.overlay;
 import static dev.stardust.vm.spec.network.Subnet.text;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.vm.network.overlay.proxy.IngressProxy;
 import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.vm.network.ConnectionLimits;
 import dev.stardust.vm.network.NetworkNamespace;
 import dev.stardust.vm.network.overlay.RouterPlan.Backend;
+import dev.stardust.vm.network.overlay.proxy.IngressProxy;
 import dev.stardust.vm.platform.FileTree;
 import dev.stardust.vm.platform.Programs;
 import dev.stardust.vm.spec.network.NetworkException;

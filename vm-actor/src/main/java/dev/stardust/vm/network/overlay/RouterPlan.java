@@ -2,17 +2,17 @@ package dev.stardust.vm.network.overlay;
 
 import static dev.stardust.vm.spec.network.Subnet.text;
 
+import dev.stardust.cluster.membership.HostAddress;
+import dev.stardust.vm.network.overlay.dns.Zone;
 import dev.stardust.vm.network.overlay.proxy.ProxyPlan;
 import dev.stardust.vm.spec.network.HttpRoute;
 import dev.stardust.vm.spec.network.PortForward;
-import java.util.HashMap;
-import dev.stardust.cluster.membership.HostAddress;
-import dev.stardust.vm.network.overlay.dns.Zone;
 import dev.stardust.vm.spec.network.PublishedPort;
 import dev.stardust.vm.state.ClusterSubnet;
 import dev.stardust.vm.state.NetworkMember;
 import dev.stardust.vm.state.RouterEntry;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -39,7 +39,7 @@ record RouterPlan(
         Set<Integer> held,
         Map<Integer, String> handedTo,
         Set<HostAddress> nodes,
- ProxyPlan proxy) {
+        ProxyPlan proxy) {
     /** Marks the routes of a plan, so that a restarted node can list them. */
     static final int PROTOCOL = 83;
 
@@ -120,7 +120,8 @@ record RouterPlan(
                     ProxyPlan.Route route = routes.get(List.of(vm.deployment(), host, http.path()));
                     if (route != null) {
                         PublishedPort port = new PublishedPort(new PortForward(route.port(), http.port()), false);
-                        backends.computeIfAbsent(route, key -> new ArrayList<>()).add(new Backend(vm, port));
+                        backends.computeIfAbsent(route, key -> new ArrayList<>())
+                                .add(new Backend(vm, port));
                     }
                 }
             }

@@ -2,11 +2,11 @@ package dev.stardust.vm.network.overlay;
 
 import static dev.stardust.vm.spec.network.Subnet.text;
 
-import dev.stardust.vm.network.overlay.proxy.ProxyPlan;
 import dev.stardust.cluster.membership.HostAddress;
 import dev.stardust.vm.network.overlay.RouterPlan.Backend;
 import dev.stardust.vm.network.overlay.dns.NameServer;
 import dev.stardust.vm.network.overlay.dns.Zone;
+import dev.stardust.vm.network.overlay.proxy.ProxyPlan;
 import dev.stardust.vm.spec.SharedMount;
 import dev.stardust.vm.spec.network.EgressRule;
 import dev.stardust.vm.spec.network.PortForward;
@@ -190,7 +190,8 @@ final class RouterRules {
         List<Backend> serving = RouterPlan.serving(all);
         int remaining = serving.size();
         Map<String, List<Backend>> groups = serving.stream()
-                .collect(Collectors.groupingBy(backend -> backend.port().toString(), TreeMap::new, Collectors.toList()));
+                .collect(
+                        Collectors.groupingBy(backend -> backend.port().toString(), TreeMap::new, Collectors.toList()));
         for (List<Backend> group : groups.values()) {
             PortForward port = group.get(0).port().port();
             rules.add(port.transport() + " dport " + port.hostPort()

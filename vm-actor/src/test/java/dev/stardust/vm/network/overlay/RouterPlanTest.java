@@ -4,7 +4,9 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.vm.network.overlay.proxy.ProxyPlan;
 import dev.stardust.vm.spec.network.ClusterInterface;
+import dev.stardust.vm.spec.network.HttpRoute;
 import dev.stardust.vm.spec.network.PublishedPort;
 import dev.stardust.vm.state.ClusterSubnet;
 import dev.stardust.vm.state.NetworkMember;
@@ -13,6 +15,7 @@ import dev.stardust.vm.state.RouterEntry;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
@@ -53,7 +56,8 @@ class RouterPlanTest {
                 attached,
                 held,
                 handedTo,
-                Set.of(), null);
+                Set.of(),
+                null);
     }
 
     private static RouterPlan plan(List<NetworkMember> members) {
@@ -167,6 +171,52 @@ class RouterPlanTest {
                         plan(List.of(vm(0, "a", Service.IN, "8080:80,mode=host")), Set.of(FIRST), Set.of(), Map.of()))
                 .changeFrom(new NftTable());
         assertTrue(script.contains("tcp dport 8080 dnat to numgen inc mod 1 map { 0 : 10.212.0.2 } : 80"), script);
+    }
+
+    private static String routing(String owner, NetworkMember... members) {
+        ProxyPlan.Route route = new ProxyPlan.Route("shop.example.org", "/", owner, 20_000, null);
+        ProxyPlan proxy = new ProxyPlan(null, List.of(), List.of(route), Map.of(), Map.of());
+        Map<String, RouterEntry> routers = Map.of("a", router(0, null));
+        return RouterRules.of(new RouterPlan(
+                        SUBNET, "a", routers, List.of(members), Set.of(), Set.of(), Map.of(), Set.of(), proxy))
+                .changeFrom(new NftTable())
+                .lines()
+                .filter(line -> line.startsWith("add rule ip stardust route_"))
+                .map(line -> line.replaceAll("add rule ip stardust | tcp dport .* map", ""))
+                .collect(Collectors.joining("\n"));
+    }
+
+    private static NetworkMember routed(int number, String deployment, String path, Service service) {
+        HttpRoute http = new HttpRoute(List.of("shop.example.org"), path, 8080);
+        ClusterInterface settings = new ClusterInterface(List.of("shop"), null, null, null, null, List.of(http));
+        return new NetworkMember(
+                "vm-" + number,
+                FIRST + number,
+                "b",
+                settings,
+                service,
+                null,
+                false,
+                null,
+                false,
+                deployment,
+                false,
+                null);
+    }
+
+    @Test
+    void routeLeadsOnlyToItsOwnersServingVmsAndAReusedPortHasAnotherAddress() {
+        NetworkMember[] members = {
+            routed(0, "shop", "/", Service.IN),
+            routed(1, "shop", "/", Service.OUT),
+            routed(2, "shop", "/api", Service.IN),
+            routed(3, "other", "/", Service.IN)
+        };
+        String[] shop = routing("shop", members).split(" ", 2);
+        String[] other = routing("other", members).split(" ", 2);
+        assertEquals("{ 0 : 10.212.0.2 } : 8080", shop[1]);
+        assertEquals("{ 0 : 10.212.0.5 } : 8080", other[1]);
+        assertFalse(shop[0].equals(other[0]), shop[0]);
     }
 
     @Test

@@ -44,7 +44,8 @@ final class ProxyMaps {
         for (var entry : wanted.descendingMap().entrySet()) {
             String old = had.get(entry.getKey());
             if (!entry.getValue().equals(old)) {
-                control.run((old == null ? "add" : "set") + " map " + map + " " + entry.getKey() + " " + entry.getValue());
+                control.run(
+                        (old == null ? "add" : "set") + " map " + map + " " + entry.getKey() + " " + entry.getValue());
             }
         }
         for (String key : had.keySet()) {

@@ -80,7 +80,9 @@ public record ProxyPlan(
         }
 
         private String access() {
-            return preview == null ? "" : Optional.ofNullable(preview.keyDigest()).orElse("public");
+            return preview == null
+                    ? ""
+                    : Optional.ofNullable(preview.keyDigest()).orElse("public");
         }
     }
 
@@ -89,7 +91,8 @@ public record ProxyPlan(
         return IngressEntry.of(state).map(settings -> {
             List<Route> routes = new ArrayList<>();
             state.all(Kind.ROUTES).forEach((host, entry) -> entry.ports()
-                    .forEach((path, port) -> routes.add(new Route(host, path, entry.deployment(), port, entry.preview()))));
+                    .forEach((path, port) ->
+                            routes.add(new Route(host, path, entry.deployment(), port, entry.preview()))));
             routes.removeIf(route -> !route.isValid());
             Map<String, String> ids = new TreeMap<>();
             routes.stream().map(Route::host).distinct().forEach(host -> CertificateEntry.idFor(state, host)
@@ -118,7 +121,8 @@ public record ProxyPlan(
         if (thumbprint != null) {
             tables.get(Table.SETTINGS).put("thumbprint", thumbprint);
         }
-        trustedProxies.forEach(range -> tables.get(Table.TRUSTED).put(Subnet.parse(range).toString(), "yes"));
+        trustedProxies.forEach(
+                range -> tables.get(Table.TRUSTED).put(Subnet.parse(range).toString(), "yes"));
         for (Route route : routes) {
             tables.get(Table.ROUTES)
                     .put(

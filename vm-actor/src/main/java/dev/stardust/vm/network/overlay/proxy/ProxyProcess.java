@@ -88,8 +88,17 @@ final class ProxyProcess {
         ProxyFiles.write(file, configuration());
         // The node's environment can hold credentials.
         List<String> command = new ArrayList<>(List.of(
-                "env", "-i", program.toString(), "-D", "-f", file.toString(), "-p", files.pid().toString()));
-        running().ifPresent(old -> command.addAll(List.of("-x", files.control().toString(), "-sf", Long.toString(old.pid()))));
+                "env",
+                "-i",
+                program.toString(),
+                "-D",
+                "-f",
+                file.toString(),
+                "-p",
+                files.pid().toString()));
+        running()
+                .ifPresent(old ->
+                        command.addAll(List.of("-x", files.control().toString(), "-sf", Long.toString(old.pid()))));
         namespace.run(command, "");
     }
 

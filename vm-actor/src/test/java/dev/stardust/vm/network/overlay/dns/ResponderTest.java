@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.vm.spec.network.ClusterInterface;
+import dev.stardust.vm.spec.network.HttpRoute;
 import dev.stardust.vm.spec.network.Subnet;
 import dev.stardust.vm.state.NetworkMember;
 import dev.stardust.vm.state.NetworkMember.Service;
@@ -51,8 +52,13 @@ class ResponderTest {
 
     private static NetworkMember member(
             String vm, int last, String prefix, String name, Service service, List<String> egress) {
-        ClusterInterface settings =
-                new ClusterInterface(List.of(prefix + "shop"), List.of(name), prefix, null, egress, List.of());
+        ClusterInterface settings = new ClusterInterface(
+                List.of(prefix + "shop"),
+                List.of(name),
+                prefix,
+                null,
+                egress,
+                List.of(new HttpRoute(List.of(name + ".example.net"), "/", 80)));
         return new NetworkMember(
                 vm,
                 Subnet.parseAddress("10.212.0." + last),
@@ -104,6 +110,15 @@ class ResponderTest {
     void otherNamesGoToTheHostsResolver() throws IOException {
         assertEquals("203.0.113.1", ask(WEB, "db.corp.internal", Type.A));
         assertEquals(List.of(), scripts);
+    }
+
+    @Test
+    void cloneCannotResolveTheNamesOfTheIngress() throws IOException {
+        NetworkMember clone = new NetworkMember(
+                "pr-web", 0, "host", WEB.settings(), Service.IN, null, false, null, true, "pr", true, null);
+        assertEquals("NXDOMAIN", ask(clone, "Web.example.net", Type.A));
+        assertEquals("203.0.113.1", ask(clone, "other.example.net", Type.A));
+        assertEquals("203.0.113.1", ask(WEB, "web.example.net", Type.A));
     }
 
     @Test
