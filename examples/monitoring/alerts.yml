@@ -282,6 +282,35 @@ groups:
           summary: "{{ $labels.job }} has had no complete backup for {{ $value | humanizeDuration }}"
           description: "Find the reason with 'stardust cluster backups schedule' or 'stardust events'."
 
+      - alert: StardustCertificateProblem
+        expr: max by (job, deployment, name) (stardust_ingress_certificate_problem) == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The certificate of {{ $labels.name }} cannot be obtained, or expires soon"
+          description: "Find the reason with 'stardust ingress ls'."
+
+      - alert: StardustCertificateExpiring
+        expr: |
+          min by (job, deployment, name) (stardust_ingress_certificate_remaining_seconds) < 3 * 86400
+          and max by (job, deployment, name) (stardust_ingress_certificate_problem) == 1
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The certificate of {{ $labels.name }} has expired, or expires within three days"
+          description: "Find the reason with 'stardust ingress ls'."
+
+      - alert: StardustIngressHostProblem
+        expr: max by (job, host) (stardust_ingress_host_problem) == 1
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The proxy on {{ $labels.host }} is not running, or serves old certificates"
+          description: "Find the reason with 'stardust ingress ls'."
+
       - alert: StardustApiErrors
         expr: |
           sum by (job, instance) (rate(stardust_api_requests_total{status=~"5.."}[5m]))

@@ -14,6 +14,7 @@ import { Loading, Notice, Page } from "./ui/parts";
 import { DeploymentList, DeploymentView, DeployView } from "./views/DeploymentViews";
 import { EventList } from "./views/EventList";
 import { HostList, HostView } from "./views/HostViews";
+import { IngressView } from "./views/IngressView";
 import { MapView } from "./views/MapView";
 import { Missing } from "./views/Missing";
 import { DrainView, RebalanceView } from "./views/PlanViews";
@@ -26,7 +27,7 @@ import { VmView } from "./views/VmView";
 
 const MENU = [
   ["Map", "Deployments", "VMs", "Hosts", "Events"],
-  ["Storage", "Images", "Volumes", "Networks", "Secrets", "Tokens"],
+  ["Storage", "Images", "Volumes", "Networks", "Ingress", "Secrets", "Tokens"],
 ];
 
 /** The menu entries of the views that have none of their own. */
@@ -73,6 +74,8 @@ function View() {
       return <Volumes />;
     case "networks":
       return <Networks />;
+    case "ingress":
+      return <IngressView />;
     case "secrets":
       return <Secrets />;
     case "tokens":

@@ -431,6 +431,44 @@ tests:
           - {labels: '{job="manual",severity="critical"}', value: 1}
       - {eval_time: 70m, expr: *BackupTooOld}
 
+  - name: StardustCertificateProblem
+    interval: 1m
+    input_series:
+      - series: stardust_ingress_certificate_problem{job="stardust",instance="a",deployment="shop",name="shop.test"}
+        values: 0x9 1x39 0x39
+    promql_expr_test:
+      - {eval_time: 24m, expr: &CertificateProblem 'ALERTS{alertname="StardustCertificateProblem",alertstate="firing"}'}
+      - eval_time: 25m
+        expr: sum without (alertname, alertstate, job) (ALERTS{alertname="StardustCertificateProblem",alertstate="firing"})
+        exp_samples: [{labels: '{deployment="shop",name="shop.test",severity="warning"}', value: 1}]
+      - {eval_time: 70m, expr: *CertificateProblem}
+
+  - name: StardustCertificateExpiring
+    interval: 1m
+    input_series:
+      - series: stardust_ingress_certificate_problem{job="stardust",instance="a",deployment="shop",name="shop.test"}
+        values: 1x49 0x39
+      - series: stardust_ingress_certificate_remaining_seconds{job="stardust",instance="a",deployment="shop",name="shop.test"}
+        values: 300000x9 80000x79
+    promql_expr_test:
+      - {eval_time: 14m, expr: &CertificateExpiring 'ALERTS{alertname="StardustCertificateExpiring",alertstate="firing"}'}
+      - eval_time: 15m
+        expr: sum without (alertname, alertstate, job) (ALERTS{alertname="StardustCertificateExpiring",alertstate="firing"})
+        exp_samples: [{labels: '{deployment="shop",name="shop.test",severity="critical"}', value: 1}]
+      - {eval_time: 70m, expr: *CertificateExpiring}
+
+  - name: StardustIngressHostProblem
+    interval: 1m
+    input_series:
+      - series: stardust_ingress_host_problem{job="stardust",instance="a",host="node-2"}
+        values: 0x9 1x39 0x39
+    promql_expr_test:
+      - {eval_time: 14m, expr: &IngressHostProblem 'ALERTS{alertname="StardustIngressHostProblem",alertstate="firing"}'}
+      - eval_time: 15m
+        expr: sum without (alertname, alertstate, job) (ALERTS{alertname="StardustIngressHostProblem",alertstate="firing"})
+        exp_samples: [{labels: '{host="node-2",severity="critical"}', value: 1}]
+      - {eval_time: 70m, expr: *IngressHostProblem}
+
   - name: StardustApiErrors
     interval: 1m
     input_series:

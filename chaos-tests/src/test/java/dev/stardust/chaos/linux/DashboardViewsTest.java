@@ -29,7 +29,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Timeout(1700)
 class DashboardViewsTest {
     private static final String LISTS =
-            "map deployments deploy vms hosts hosts/node-1 hosts/node-2/drain rebalance events storage images volumes networks secrets tokens";
+            "map deployments deploy vms hosts hosts/node-1 hosts/node-2/drain rebalance events storage images volumes networks ingress secrets tokens";
     private static final String DETAILS =
             "vms/shop-db vms/shop-db/snapshots vms/shop-db/events vms/tools/logs vms/tools/terminal deployments/shop deployments/shop/file deployments/shop/history deployments/shop/snapshots";
     private static final String SHOP =

@@ -289,6 +289,38 @@ public final class StardustClient {
         send("DELETE", deploymentOf(snapshot) + "/snapshots/" + numberOf(snapshot), null);
     }
 
+    /** Serves the deployments' host names over HTTPS on every host. A second call replaces all settings. */
+    public void enableIngress(IngressConfig config) {
+        send("POST", "/ingress", config.json());
+    }
+
+    /** Stops serving all host names. The routes, the certificates and the private CA remain. */
+    public void disableIngress() {
+        send("DELETE", "/ingress", null);
+    }
+
+    /** Lists the ingress's routes with their certificates and problems. */
+    public List<IngressRoute> ingressRoutes() {
+        return List.of(NodeApi.read(send("GET", "/ingress", null).path("routes"), IngressRoute[].class));
+    }
+
+    /** Returns the certificate of the ingress's private CA, as PEM. */
+    public String ingressCa() {
+        return send("GET", "/ingress/authority", null).path("certificate").asText();
+    }
+
+    /** Adds a certificate with its intermediates and its key, both as PEM, and returns its name. */
+    public String addCertificate(String chain, String key) {
+        return send("POST", "/ingress/certificates", Map.of("chain", chain, "key", key))
+                .at("/certificate/name")
+                .asText();
+    }
+
+    /** Removes an uploaded or unused certificate. */
+    public void removeCertificate(String name) {
+        send("DELETE", path("ingress/certificates", name), null);
+    }
+
     private static String deploymentOf(String snapshot) {
         return path("deployments", snapshot.split("@", 2)[0]);
     }

@@ -16,6 +16,7 @@ import dev.stardust.vm.state.ClusterSetting;
 import dev.stardust.vm.state.ClusterState;
 import dev.stardust.vm.state.DiskReplicas;
 import dev.stardust.vm.state.GuardEntry;
+import dev.stardust.vm.state.IssuerEntry;
 import dev.stardust.vm.state.Kind;
 import dev.stardust.vm.state.Mirrors;
 import dev.stardust.vm.state.ReadOnlyCopy;
@@ -88,7 +89,7 @@ record StateEntries(Map<String, String> values, long revision) {
     }
 
     /**
-     * Adds the hosts, deployments, VMs, volumes, persistent memory, secrets and key store entries of a newer state. Replica and
+     * Adds the hosts, deployments, VMs, volumes, persistent memory, secrets, certificates and key store entries of a newer state. Replica and
      * migration entries come only from the newer state. Drains, shutdowns, updates and failovers are dropped, because old ones
      * would undo later changes.
      */
@@ -107,6 +108,10 @@ record StateEntries(Map<String, String> values, long revision) {
                 Kind.MEMORIES,
                 Kind.SECRETS,
                 Kind.SECRET_VERSIONS,
+                Kind.INGRESS,
+                Kind.ISSUERS,
+                Kind.CERTIFICATES,
+                Kind.RENEWALS,
                 Kind.IMAGE_LOADS,
                 Kind.NETWORKS,
                 Kind.ADDRESSES,
@@ -117,6 +122,7 @@ record StateEntries(Map<String, String> values, long revision) {
         List<Kind<?>> outdated = List.of(
                 Kind.REPLICAS,
                 Kind.MIGRATIONS,
+                Kind.RENEWALS,
                 Kind.PENDING_MOVES,
                 Kind.DRAINS,
                 Kind.SHUTDOWNS,
@@ -124,8 +130,11 @@ record StateEntries(Map<String, String> values, long revision) {
                 Kind.ROLLOUT_STEPS,
                 Kind.RESTORES,
                 Kind.GUARDS);
+        // The ingress may have been disabled since, and a VM may publish its ports.
+        boolean knowsIngress = newer.values.containsKey(Kind.ISSUERS.key(IssuerEntry.INTERNAL));
         // An ordinary deployment may have the name of a former clone.
         return without(key -> isOf(key, outdated)
+                        || (knowsIngress && isOf(key, List.of(Kind.INGRESS)))
                         || newer.has(Kind.DEPLOYMENTS, Kind.CLONES, key)
                         || newer.has(Kind.DEPLOYMENTS, Kind.ADDRESS_SWAPS, key))
                 .with(newer, living)

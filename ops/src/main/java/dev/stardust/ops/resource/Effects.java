@@ -25,6 +25,8 @@ public record Effects(@Needed List<Effect> effects) {
             DeploymentSnapshots.REMOVE,
             DeploymentSnapshots.RESTORE,
             Images.REMOVE,
+            Ingress.DISABLE,
+            Ingress.REMOVE_CERTIFICATE,
             Networks.REMOVE,
             Nodes.DRAIN,
             Nodes.REMOVE,

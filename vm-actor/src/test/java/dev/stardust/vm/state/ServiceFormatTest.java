@@ -152,6 +152,31 @@ final class ServiceFormatTest {
                         log, Json.read(old.formatted(note), Revision.class).history()));
     }
 
+    @Test
+    void certificatesHaveTheirGoldenText() {
+        assertGolden(
+                """
+                {"acme":"u","email":"e","thumbprint":"t","previews":"p","trustedProxies":["10.0.0.0/8"],"acmeCa":"c"}""",
+                new IngressEntry("u", "e", "t", "p", List.of("10.0.0.0/8"), "c"));
+        assertGolden(
+                """
+                {"key":"k","certificate":"c","fingerprint":"f"}""", new IssuerEntry("k", "c", "f"));
+        assertGolden(
+                """
+                {"source":"ACME","names":["a.test"],"chain":"c","key":"k","serial":"1f","notBeforeMs":1,\
+                "notAfterMs":2,"issuer":"u"}""",
+                new CertificateEntry(CertificateEntry.Source.ACME, List.of("a.test"), "c", "k", "1f", 1, 2, "u"));
+        assertGolden(
+                """
+                {"order":{"issuer":"u","url":"o","key":"k","createdMs":1},"failure":{"issuer":"u","message":"m",\
+                "count":2,"retryMs":3,"rateLimited":true},"advice":{"renewMs":4,"refreshMs":5},"issuedMs":6}""",
+                new RenewalEntry(
+                        new RenewalEntry.Order("u", "o", "k", 1),
+                        new RenewalEntry.Failure("u", "m", 2, 3, true),
+                        new RenewalEntry.Advice(4, 5),
+                        6));
+    }
+
     private static void assertGolden(String text, Object value) {
         assertEquals(text, Json.write(value));
         assertEquals(value, Json.read(text, value.getClass()));

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.bench.cli;
 
+import dev.stardust.ops.client.IngressConfig;
 import dev.stardust.ops.client.StardustClient;
 import dev.stardust.ops.client.VmConfig;
 import java.io.IOException;
@@ -16,6 +17,7 @@ final class ClientCalls {
     private final Path file;
     private final VmConfig newVm;
     private String deploymentSnapshot;
+    private String certificate;
 
     /** {@code vm} names both the VM and its deployment, which {@code file} describes. */
     ClientCalls(StardustClient client, String vm, Path file, VmConfig newVm) {
@@ -50,6 +52,13 @@ final class ClientCalls {
             case "restoreDeployment" -> client.restoreDeployment(deploymentSnapshot);
             case "removeDeploymentSnapshot" -> client.removeDeploymentSnapshot(deploymentSnapshot);
             case "removeDeployment" -> client.removeDeployment(vm);
+            case "enableIngress" -> client.enableIngress(IngressConfig.internal());
+            case "addCertificate" ->
+                certificate = client.addCertificate(
+                        Files.readString(file.resolveSibling("site.crt")),
+                        Files.readString(file.resolveSibling("site.key")));
+            case "removeCertificate" -> client.removeCertificate(certificate);
+            case "disableIngress" -> client.disableIngress();
             default -> throw new IllegalArgumentException("no call for " + PREFIX + method);
         }
     }

@@ -247,8 +247,8 @@ final class ClusterAdminCommands {
             description = {
                 "Abandon a cluster key that is lost on all hosts.",
                 "New VMs can then use persistent memory again. Existing VMs and snapshots with persistent memory"
-                        + " stay unreadable: remove them. Set all secrets again. The command fails while any host has"
-                        + " the key."
+                        + " stay unreadable: remove them. Set all secrets again, and add your certificates again. The"
+                        + " ingress gets a new private CA. The command fails while any host has the key."
             },
             footer = "stardust cluster reset-key")
     static final class ResetKey implements Callable<Integer> {

@@ -165,6 +165,10 @@ public final class BackupRestorer {
 
     /** Refuses a restore that cannot even begin. */
     private void prepare() {
+        RestoredIngress ingress = new RestoredIngress(backup);
+        if (ingress.isUsed()) {
+            current().requireLevel(HostEntry.SAFE_DEFAULTS_LEVEL);
+        }
         if (new RestoredClones(backup).hasRestoredCopy()) {
             // A node of 0.4 would take the copy for a clone, and remove its volumes with it.
             current().requireLevel(HostEntry.SAFE_DEFAULTS_LEVEL);
@@ -175,6 +179,7 @@ public final class BackupRestorer {
         assignHosts();
         warnings.addAll(backup.warnings());
         warnings.addAll(new RestoredClones(backup).warnings());
+        warnings.addAll(ingress.warnings(current(), hasKey ? null : IMPORT_KEY));
         if (!hasKey && !backup.keys(Kind.MEMORIES).isEmpty()) {
             warnings.add("persistent memory starts empty, because this cluster has another key. To keep it, first "
                     + IMPORT_KEY);
@@ -241,6 +246,7 @@ public final class BackupRestorer {
                         new Change<>(List.of(), List.of(Kind.SETTINGS.put(startedSetting(), source.backup())), null)));
         restoreEntries();
         restoreSubnet();
+        await(stateCache.change("restoring the ingress", new RestoredIngress(backup)::settings));
         Map<String, String> failures = new ConcurrentHashMap<>();
         backup.volumes().forEach((name, volume) -> {
             try {
@@ -335,10 +341,10 @@ public final class BackupRestorer {
     private void restoreEntries() {
         boolean networkInUse = !NetworkMember.all(current()).isEmpty();
         List<String> keys = backup.entries().keySet().stream()
-                .filter(key -> !key.equals(SUBNET) && !key.equals(RESERVE))
+                .filter(key -> !key.equals(SUBNET) && !key.equals(RESERVE) && !key.equals(RestoredIngress.SETTINGS))
                 .filter(key -> !(networkInUse && key.equals(NETWORK_ENCRYPTION)))
                 .filter(key -> hasKey
-                        || Stream.of(Kind.MEMORIES, Kind.SECRETS, Kind.SECRET_VERSIONS)
+                        || Stream.of(Kind.MEMORIES, Kind.SECRETS, Kind.SECRET_VERSIONS, Kind.ISSUERS, Kind.CERTIFICATES)
                                 .noneMatch(kind -> key.startsWith(kind.key(""))))
                 // Garbage collection deletes a boot set whose image is not restored yet.
                 .sorted(Comparator.comparing(key -> key.startsWith(Kind.FIRST_READS.key(""))))

@@ -28,7 +28,7 @@ import java.util.stream.Stream;
  * @param entries the entries of the cluster state that are restored unchanged
  * @param vms the VMs to start, on their saved disks
  * @param stopped the VMs that are restored without a start. Each also has a snapshot in {@code entries}
- * @param keyId the id of the cluster key, which persistent memory and secrets need; null if there is none
+ * @param keyId the id of the cluster key, which persistent memory, secrets and certificates need; null if there is none
  */
 public record BackupState(
         Map<String, String> entries,
@@ -57,6 +57,9 @@ public record BackupState(
             Kind.QUOTAS,
             Kind.SECRETS,
             Kind.SECRET_VERSIONS,
+            Kind.INGRESS,
+            Kind.ISSUERS,
+            Kind.CERTIFICATES,
             Kind.BOOT_CERTIFICATES,
             Kind.SIGNED_BUILDS,
             Kind.FIRST_READS,

@@ -154,7 +154,7 @@ final class AcmeOrders {
         long demandedMs = cause(e, AcmeRateLimitedException.class)
                 .map(limit -> limit.getRetryAfter().map(Instant::toEpochMilli).orElse(plan.nowMs() + DEFAULT_PAUSE_MS))
                 .orElse(0L);
-        String message = describe(e, plan.settings().acme()).replaceAll("[^ -~]+", " ");
+        String message = describe(e, plan.settings().acme()).replaceAll("[^!-~]+", " ");
         message = message.substring(0, Math.min(message.length(), MAX_MESSAGE_CHARS));
         return Outcome.failed(
                 renewal, plan.nextFailure(name, message + (orderFailed ? ipv6Warning(name) : ""), demandedMs));

@@ -8,6 +8,7 @@ import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.security.KeyWrapper;
 import dev.stardust.ops.api.FileExecutor;
 import dev.stardust.ops.api.input.Names;
+import dev.stardust.ops.resource.Effects;
 import dev.stardust.ops.resource.Ingress;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.vm.state.CertificateEntry;
@@ -110,6 +111,17 @@ public record IngressService(Supplier<StateCache> stateCache, Supplier<KeyWrappe
                                         : List.of(Kind.INGRESS.delete(IngressEntry.NAME)),
                                 null))
                 .thenCompose(done -> status());
+    }
+
+    public CompletionStage<Effects> effectsOfDisabling() {
+        return stateCache.get().current().thenApply(state -> new Effects.Builder()
+                .addAll(
+                        Effects.Action.STOPS,
+                        "HTTPS for {}",
+                        IngressEntry.of(state).isEmpty()
+                                ? List.of()
+                                : state.all(Kind.ROUTES).keySet())
+                .build());
     }
 
     public CompletionStage<Ingress.Added> add(Ingress.Upload upload) {
@@ -226,19 +238,38 @@ public record IngressService(Supplier<StateCache> stateCache, Supplier<KeyWrappe
 
     public CompletionStage<Named> remove(String id) {
         return stateCache.get().change("removing a certificate", state -> {
-            state.require(Kind.CERTIFICATES, "ingress certificate", id);
-            if (new CertificatePlan(state, System.currentTimeMillis())
-                    .issuerOf(id)
-                    .isPresent()) {
-                throw new ClusterException(
-                        ErrorCode.CONFLICT,
-                        "cannot remove certificate " + id + ": a route uses it. To replace it, run"
-                                + " 'stardust ingress certificate renew " + id + "'");
-            }
+            requireRemovable(state, id);
             return new Change<>(
                     List.of(state.unchanged(Kind.CERTIFICATES, id)),
                     List.of(Kind.CERTIFICATES.delete(id)),
                     new Named(id));
         });
+    }
+
+    public CompletionStage<Effects> effectsOfRemoval(String id) {
+        return stateCache.get().current().thenApply(state -> {
+            requireRemovable(state, id);
+            return new Effects.Builder()
+                    .add(Effects.Action.DELETES, "certificate {} with its key", id)
+                    .addAll(
+                            Effects.Action.CHANGES,
+                            "the certificate(s) of {}",
+                            state.all(Kind.ROUTES).keySet().stream()
+                                    .filter(name -> CertificateEntry.idFor(state, name)
+                                            .filter(id::equals)
+                                            .isPresent())
+                                    .toList())
+                    .build();
+        });
+    }
+
+    private static void requireRemovable(ClusterState state, String id) {
+        state.require(Kind.CERTIFICATES, "ingress certificate", id);
+        if (new CertificatePlan(state, System.currentTimeMillis()).issuerOf(id).isPresent()) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "cannot remove certificate " + id + ": a route uses it. To replace it, run"
+                            + " 'stardust ingress certificate renew " + id + "'");
+        }
     }
 }

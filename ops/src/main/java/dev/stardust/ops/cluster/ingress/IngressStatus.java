@@ -2,7 +2,6 @@ package dev.stardust.ops.cluster.ingress;
 
 import dev.stardust.ops.resource.Ingress;
 import dev.stardust.ops.resource.Ingress.Problem;
-import dev.stardust.vm.spec.network.ClusterInterface;
 import dev.stardust.vm.state.CertificateEntry;
 import dev.stardust.vm.state.CertificateEntry.Source;
 import dev.stardust.vm.state.ClusterState;
@@ -90,7 +89,7 @@ public final class IngressStatus {
     private String serviceOf(String name, String path, RouteEntry route) {
         return state.index().vmsOf(route.deployment()).stream()
                 .map(state.vms()::get)
-                .flatMap(vm -> vm.spec().clusterInterface().map(ClusterInterface::http).orElse(List.of()).stream()
+                .flatMap(vm -> vm.ruled().http().stream()
                         .filter(http -> http.serves(name, path))
                         .map(http -> vm.replicaGroupOrGuess() + ":" + http.port()))
                 .distinct()

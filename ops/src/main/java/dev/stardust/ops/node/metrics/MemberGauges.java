@@ -109,6 +109,7 @@ final class MemberGauges {
                         host));
         replicatedDisks(clusterState, out);
         backups(bucketTier, clusterState, out);
+        CertificateGauges.read(clusterState, System.currentTimeMillis(), out);
     }
 
     static void replicatedDisks(ClusterState clusterState, Samples out) {

@@ -10,6 +10,8 @@ record IngressRoutes(IngressService ingress) {
         routes.on(Ingress.STATUS, call -> ingress.status())
                 .on(Ingress.ENABLE, call -> ingress.enable(call.body()))
                 .on(Ingress.DISABLE, call -> ingress.disable())
+                .onDryRun(Ingress.DISABLE, call -> ingress.effectsOfDisabling())
+                .onDryRun(Ingress.REMOVE_CERTIFICATE, call -> ingress.effectsOfRemoval(call.word("certificate")))
                 .on(Ingress.AUTHORITY, call -> ingress.authority())
                 .on(Ingress.CERTIFICATES, call -> ingress.certificates())
                 .on(Ingress.ADD_CERTIFICATE, call -> ingress.add(call.body()))

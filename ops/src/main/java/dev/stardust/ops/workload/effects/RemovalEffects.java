@@ -8,6 +8,7 @@ import dev.stardust.scheduler.snapshot.SnapshotCoordinator;
 import dev.stardust.vm.state.ClusterState;
 import dev.stardust.vm.state.DeploymentSnapshot;
 import dev.stardust.vm.state.ImageEntry;
+import dev.stardust.vm.state.IssuerEntry;
 import dev.stardust.vm.state.Kind;
 import dev.stardust.vm.state.NetworkClaims;
 import dev.stardust.vm.state.SaveRestrictions;
@@ -110,6 +111,13 @@ public record RemovalEffects(Supplier<StateCache> stateCache) {
                             state.all(Kind.SECRET_VERSIONS).keySet().stream()
                                     .map(version -> version.substring(0, version.lastIndexOf('@')))
                                     .toList());
+            effects.addAll(
+                    Action.DELETES,
+                    "the ingress's certificate(s) {}",
+                    state.all(Kind.CERTIFICATES).keySet());
+            state.find(Kind.ISSUERS, IssuerEntry.INTERNAL)
+                    .ifPresent(ca ->
+                            effects.add(Action.DELETES, "the private CA and the ACME account of the {}", "ingress"));
             state.vms().forEach((name, vm) -> {
                 if (vm.spec().extras().persistentMemory() != null) {
                     effects.add(Action.DELETES, "the saved persistent memory of {}", name);
