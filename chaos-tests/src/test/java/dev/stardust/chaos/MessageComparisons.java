@@ -46,6 +46,7 @@ final class MessageComparisons {
                     "ShimConnection: ",
                     "MigrationTag: ",
                     "SigningKey: ",
+                    "KeyedChain: ",
                     "Template: ",
                     "GuestLog: ",
                     "(Snapshots."),

@@ -305,6 +305,7 @@ class JvmCertificatesTest extends OnThreeHosts {
         JvmCluster fresh = new JvmCluster(Files.createDirectory(files.resolve("fresh")));
         S3Server.authorize(fresh.add(1, LocalCluster.freePortBase(1)).data());
         fresh.form(Operator.LIMIT_MS);
+        fresh.operator().out("cluster set network-subnet 10.219.0.0/16"); // Both clusters share this machine.
         return fresh;
     }
 }
