@@ -136,7 +136,7 @@ function Certificates({ certificates }: { certificates: Certificate[] }) {
       <Table
         rows={certificates}
         searched={(certificate) => [certificate.name, ...certificate.hosts]}
-        empty={<Empty title="No certificates">Each host name gets one by itself, unless you add your own.</Empty>}
+        empty={<Empty title="No certificates">Each host name gets one automatically. You can also add yours.</Empty>}
         columns={[
           ["Name", (certificate) => <b>{certificate.name}</b>],
           ["Source", (certificate) => certificate.source],

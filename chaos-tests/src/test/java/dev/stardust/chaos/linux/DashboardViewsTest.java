@@ -3,9 +3,12 @@ package dev.stardust.chaos.linux;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
+import dev.stardust.chaos.External;
 import dev.stardust.chaos.Operator;
 import dev.stardust.chaos.browser.Browser;
+import dev.stardust.chunk.store.file.ProcessUser;
 import dev.stardust.ops.cli.demo.LocalCluster;
 import dev.stardust.ops.cli.demo.LocalCluster.Member;
 import java.io.IOException;
@@ -144,6 +147,46 @@ class DashboardViewsTest {
         user.press("Accept VMs");
         user.awaitTask();
         admin.out("run --name back --host node-3 --memory 32MiB --args rate_mibs=0");
+        user.assertNoConsoleErrors();
+    }
+
+    @Test
+    void enablesTheIngressAndManagesItsCertificates(@TempDir Path directory) throws Exception {
+        assumeTrue(ProcessUser.isRoot(), "not run here: cluster networks need root");
+        user.go("ingress");
+        user.press("Enable");
+        user.browser.fill("dialog [name=email]", "ops@example.test");
+        user.browser.click("dialog [name=agreeTerms]", "");
+        user.browser.fill("dialog [name=acme]", "https://127.0.0.1:1/dir");
+        user.confirm();
+        user.awaitTask();
+        admin.with(
+                        "deploy",
+                        "{name: site, network: site, vms: [{name: site, memory: 32MiB, args: rate_mibs=0, http: {hosts: [site.test]}}]}")
+                .ok();
+        user.browser.await("td", "cannot reach https://127.0.0.1:1/dir");
+        user.look("broken-certificate");
+
+        String openssl = "openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=site -addext subjectAltName=DNS:site.test"
+                + " -out %1$s/crt -keyout %1$s/key";
+        External.run(60, List.of(openssl.formatted(directory).split(" ", -1)));
+        user.press("Add");
+        user.browser.fill("dialog [name=chain]", Files.readString(directory.resolve("crt")));
+        user.browser.fill("dialog [name=key]", Files.readString(directory.resolve("key")));
+        user.confirm();
+        user.awaitTask();
+        user.browser.await(".badge.good", "uploaded");
+        user.browser.await("td", "own_site.test");
+        user.look("busy-certificates");
+
+        user.press("Disable");
+        user.browser.await("dialog", "HTTPS for site.test");
+        user.confirm();
+        user.awaitTask();
+        user.press("Remove");
+        user.confirm();
+        user.awaitTask();
+        assertEquals("", admin.out("ingress certificate ls -q"));
         user.assertNoConsoleErrors();
     }
 

@@ -36,6 +36,9 @@ class MonitoringTest {
     /** These exist only while a host is down, for a disk with a file system, or for a job. Other tests cause that. */
     private static final List<String> CONDITIONAL = List.of(
             "stardust_cluster_host_dead",
+            "stardust_ingress_certificate_problem",
+            "stardust_ingress_certificate_remaining_seconds",
+            "stardust_ingress_host_problem",
             "stardust_cluster_host_blocks_collection",
             "stardust_file_system_size_bytes",
             "stardust_file_system_used_ratio",
