@@ -1,7 +1,7 @@
 // The buttons, the dialog and the task list of actions.
 import { useEffect, useRef, useState } from "preact/hooks";
 import { sentence } from "../ui/format";
-import { Command, Notice } from "../ui/parts";
+import { Command, ExternalLink, Notice } from "../ui/parts";
 import { type Action, asked, dismiss, type Field, initialValues, isHarmful, perform, start, tasks } from "./action";
 import { Effects, useEffects } from "./Effects";
 
@@ -177,6 +177,9 @@ export function Tasks() {
             </button>
           </header>
           {task.text && <p>{sentence(task.text)}</p>}
+          {task.urls?.map((url) => (
+            <ExternalLink key={url} url={url} />
+          ))}
           {task.link && <a href={task.link[1]}>{task.link[0]}</a>}
           <Command text={task.command} />
         </div>

@@ -30,6 +30,8 @@ export type Action = {
   effects?: (values: Values) => Promise<Effect[]>;
   /** The page of the object that it creates. */
   link?: (values: Values) => Link;
+  /** The URLs of the deployment that it creates. */
+  urls?: (values: Values) => Promise<string[]>;
   /** Whether the user must read the result, so that it stays until it is dismissed. */
   reports?: boolean;
 };
@@ -41,6 +43,7 @@ export type Task = {
   state: "running" | "done" | "failed" | "cancelled";
   text?: string;
   link?: Link;
+  urls?: string[];
 };
 
 const DONE_LIFE_MS = 8_000;
@@ -119,7 +122,10 @@ export async function perform(action: Action, values: Values): Promise<{ id: num
   };
   tasks.value = [...tasks.value, { id, title: action.title, command: action.command(values), state: "running" }];
   try {
-    update({ state: "done", text: await action.run(values, (text) => update({ text })), link: action.link?.(values) });
+    const text = await action.run(values, (text) => update({ text }));
+    // The action has succeeded even if its URLs cannot be loaded. The linked page has them too.
+    const urls = await action.urls?.(values).catch(() => undefined);
+    update({ state: "done", text, link: action.link?.(values), urls });
     if (!action.reports) {
       setTimeout(() => dismiss(id), DONE_LIFE_MS);
     }

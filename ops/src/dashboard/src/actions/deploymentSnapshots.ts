@@ -1,5 +1,5 @@
 // The actions that snapshot, restore and clone whole deployments.
-import { dryRun, finished, post, remove, type Schemas } from "../api/client";
+import { dryRun, finished, get, post, remove, type Schemas } from "../api/client";
 import { href } from "../state/router";
 import { cli, count, option } from "../ui/format";
 import { type Action, type Field, silently, type Values } from "./action";
@@ -96,6 +96,8 @@ export function clone(deployment: string, snapshot?: number): Action {
     title: `Clone ${source}`,
     reports: true,
     link: ({ name }) => [`Open ${name}`, href("deployments", name)],
+    urls: async ({ name = "" }) =>
+      (await get("/deployments/{deployment}/urls", { deployment: name })).flatMap((route) => route.url ?? []),
     fields: [
       { name: "name", label: "Name of the clone", initial: `${deployment}-copy`, required: true },
       duration("ttl", "Remove it with its volumes after", "never", [
@@ -109,16 +111,18 @@ export function clone(deployment: string, snapshot?: number): Action {
       ]),
       { name: "noMemory", label: "Boot the VMs from their disks", kind: "check" },
       { name: "egress", label: "Let it reach the outside, with the original's credentials", kind: "check" },
+      { name: "publicUrls", label: "Serve its URLs without a key, with the original's data", kind: "check" },
     ],
-    command: ({ name, ttl, idle, noMemory, egress }) =>
+    command: ({ name, ttl, idle, noMemory, egress, publicUrls }) =>
       cli(
         ["deployment", "clone", source, name || "NAME"],
         option("--ttl", seconds(ttl)),
         option("--idle-timeout", seconds(idle)),
         !!noMemory && "--no-memory",
         !!egress && "--allow-egress",
+        !!publicUrls && "--public",
       ),
-    run: async ({ name = "", ttl, idle, noMemory, egress }, progress) => {
+    run: async ({ name = "", ttl, idle, noMemory, egress, publicUrls }, progress) => {
       const request = {
         name,
         snapshot,
@@ -126,6 +130,7 @@ export function clone(deployment: string, snapshot?: number): Action {
         idleS: numberOf(idle),
         memory: !noMemory,
         egress: !!egress,
+        publicUrls: publicUrls ? true : undefined,
       };
       const { news } = await finished<Plan>(
         post("/deployments/{deployment}/clone", { deployment }, request),

@@ -11,6 +11,7 @@ import { type Tone, vmStatus } from "../ui/status";
 import { Table } from "../ui/Table";
 import { DeployForm } from "./DeployForm";
 import { DeploymentSnapshots } from "./DeploymentSnapshots";
+import { DeploymentUrls } from "./DeploymentUrls";
 import { EventList } from "./EventList";
 import { Missing } from "./Missing";
 
@@ -163,7 +164,7 @@ function Ports({ ports }: { ports: NonNullable<Details["ports"]> }) {
 }
 
 function Progress({ details }: { details: Details }) {
-  const { summary, members = [], ports = [], failure } = details;
+  const { summary, members = [], ports = [], routes = [], failure } = details;
   const rollout = rollouts.value[details.name ?? ""];
   const wanted = summary?.wanted ?? summary?.vms ?? 0;
   const memberOf = new Map(members.map((member) => [member.vm, member]));
@@ -194,6 +195,7 @@ function Progress({ details }: { details: Details }) {
           {rollout?.news && <pre class="steps">{rollout.news.slice(-6).join("\n")}</pre>}
         </Card>
       )}
+      {routes.length > 0 && <DeploymentUrls deployment={details.name ?? ""} routes={routes} />}
       {ports.length > 0 && <Ports ports={ports} />}
       <Card title="VMs">
         <Table

@@ -11,14 +11,21 @@ function list(text = ""): string[] {
   return text.split(/[\s,]+/).filter(Boolean);
 }
 
-function grantsOf({ ports, registries, nat, containers }: Values): Schemas["Grants"] {
-  return { ports: list(ports), registries: list(registries), nat: !!nat, containers: !!containers };
+function grantsOf({ ports, domains, registries, nat, containers }: Values): Schemas["Grants"] {
+  return {
+    ports: list(ports),
+    domains: domains ? list(domains) : undefined,
+    registries: list(registries),
+    nat: !!nat,
+    containers: !!containers,
+  };
 }
 
 function optionsOf(grants: Schemas["Grants"] | undefined): string[] {
   const each = (name: string, values: string[] = []) => values.flatMap((value) => [name, value]);
   return [
     ...each("--allow-ports", grants?.ports),
+    ...each("--allow-domain", grants?.domains),
     ...each("--allow-registry", grants?.registries),
     ...each("--allow-dir", grants?.directories),
     ...each("--allow-bridge", grants?.bridges),
@@ -51,6 +58,7 @@ function create(onCreated: (token: Schemas["TokensCreated"]) => void): Action {
       },
       { name: "prefix", label: "Limit it to names that start with" },
       { name: "ports", label: "Ports that an operator may publish", hint: "For example, 8000-8099." },
+      { name: "domains", label: "Domains that an operator may route", hint: "For example, shop.example.org." },
       { name: "registries", label: "Registries that an operator may use", hint: "For example, docker.io." },
       { name: "nat", label: "An operator may use NAT, which reaches the host", kind: "check" },
       { name: "containers", label: "An operator may run containers", kind: "check" },

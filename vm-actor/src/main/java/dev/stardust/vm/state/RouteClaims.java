@@ -122,6 +122,18 @@ public final class RouteClaims {
         }
     }
 
+    /** Fails with CONFLICT if a deployment other than a clone has a name below that domain, which may be null. */
+    public static void requireReservable(ClusterState state, String previews) {
+        state.all(Kind.ROUTES).forEach((host, route) -> {
+            if (previews != null && route.preview() == null && host.endsWith("." + previews)) {
+                throw new ClusterException(
+                        ErrorCode.CONFLICT,
+                        "cannot reserve " + previews + " for clones: deployment " + route.deployment() + " has the name "
+                                + host + ". Choose another domain for --previews");
+            }
+        });
+    }
+
     /** Returns the host names of a VM's routes. */
     public static Stream<String> hostsOf(VmEntry vm) {
         return vm.ruled().http().stream()

@@ -1,5 +1,6 @@
 package dev.stardust.vm.state;
 
+import dev.stardust.vm.spec.network.HttpRoute;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.stardust.vm.spec.CloneSettings;
@@ -53,6 +54,18 @@ final class DeploymentSnapshotFormatTest {
                 """
                 {"originals":["s"],"egress":false,"ports":{},"exposed":[],"restored":"CONFINED"}""",
                 new CloneSettings(List.of("s"), false, Map.of(), Set.of(), CloneSettings.Restored.CONFINED));
+        assertGolden(
+                """
+                {"names":{"a.example":"web-c.pr.example"},"key":"k","keyDigest":"ab"}""",
+                new CloneSettings.Previews(Map.of("a.example", "web-c.pr.example"), "k", "ab"));
+        assertGolden(
+                """
+                {"deployment":"c","ports":{"/":20000},"preview":{"keyDigest":"ab","formerNames":{"a.example":"b.example"}}}""",
+                new RouteEntry("c", Map.of("/", 20_000), new RouteEntry.Preview("ab", Map.of("a.example", "b.example"))));
+        assertGolden(
+                """
+                {"hosts":["a.example"],"path":"/api","port":80}""",
+                new HttpRoute(List.of("a.example"), "/api", 80));
         assertGolden("{\"everyS\":60,\"keep\":3,\"memory\":true}", new SnapshotSchedule(60, 3, true));
         assertGolden("{\"seen\":{\"2\":5,\"5\":2}}", AddressSwap.of(Map.of(5, 2)));
         assertGolden(

@@ -1,5 +1,6 @@
 package dev.stardust.ops.cluster.ingress;
 
+import dev.stardust.vm.state.RouteClaims;
 import dev.stardust.cluster.kv.Change;
 import dev.stardust.cluster.kv.Compare;
 import dev.stardust.cluster.kv.Op;
@@ -72,6 +73,7 @@ public record IngressService(Supplier<StateCache> stateCache, Supplier<KeyWrappe
                 })
                 .thenCompose(issuers -> stateCache.change("enabling the ingress", state -> {
                     IngressSettings.requireUsable(state);
+                    RouteClaims.requireReservable(state, settings.previews());
                     Change<Void> stored = issuers.storedWith(state, settings);
                     return NetworkClaims.exclusive(state, withoutBackOff(state, settings, stored));
                 }))

@@ -34,7 +34,7 @@ public final class CloneOverrides {
 
     private static final int PORTS = 10_000;
 
-    static final String SET_PREVIEWS = "An administrator sets one with 'stardust ingress enable --previews DOMAIN'";
+    static final String SET_PREVIEWS = "An administrator adds '--previews DOMAIN' to 'stardust ingress enable'";
 
     private CloneOverrides() {}
 

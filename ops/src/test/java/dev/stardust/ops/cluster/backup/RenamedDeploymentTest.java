@@ -48,6 +48,7 @@ class RenamedDeploymentTest {
                 networks: [{type: cluster, name: front}]
                 aliases: [www]
                 ports: ["8080:80"]
+                http: {hosts: [shop.example.org]}
                 placement: {with: db}
                 volumes: [{name: files, path: /files, size: 16MiB}]
               - {name: mail, schedule: "* * * * *"}
@@ -108,6 +109,7 @@ class RenamedDeploymentTest {
         VmEntry web = copy.vms().get("trial-web");
         assertEquals("trial", web.deployment());
         assertEquals("trial-db", web.ruled().with());
+        assertEquals(List.of(), web.ruled().http());
         assertNull(web.spec().id());
         assertEquals(
                 new ClusterInterface(
