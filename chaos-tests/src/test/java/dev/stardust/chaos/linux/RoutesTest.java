@@ -20,7 +20,6 @@ import java.util.stream.Stream;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
-import org.junit.jupiter.api.io.TempDir;
 
 /** Tests who gets which host name, and who sees a clone's key. */
 @ExtendWith(SharedCluster.class)
@@ -40,9 +39,7 @@ class RoutesTest {
             """;
     private static final Pattern PREVIEW = Pattern.compile("https://web-site-pr\\.pr\\.test/\\?stardust-key=(\\w{32})\\n");
 
-    @TempDir
     private Path directory;
-
     private Operator admin;
 
     private Cli token(String name, String options) throws Exception {
@@ -63,6 +60,7 @@ class RoutesTest {
     @Test
     void aNameNeedsAGrantAndACloneGetsItsOwnPrivateUrl(NetworkHosts hosts) throws Exception {
         admin = hosts.user();
+        directory = Files.createDirectory(admin.nodes().directory().resolve("routes"));
         String operator = "--role operator --allow-containers --prefix site --allow-domain site.test";
         Cli ann = token("ann", operator);
         Cli ci = token("ci", operator + " --allow-domain pr.test");
