@@ -196,7 +196,7 @@ export function Link(props: { to: "vms" | "hosts" | "deployments"; name: string 
   return props.name ? <a href={href(props.to, props.name)}>{props.name}</a> : null;
 }
 
-/** A link to an application. It opens in a tab that cannot reach the dashboard's window. */
+/** A link to an application. It opens in a new tab, which cannot reach the dashboard's window. */
 export function ExternalLink({ url }: { url: string }) {
   return (
     <a class="external" href={url} target="_blank" rel="noreferrer">

@@ -1,5 +1,6 @@
 package dev.stardust.chaos.linux;
 
+import java.util.Map;
 import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 
@@ -65,6 +66,22 @@ final class ContainerHosts implements AutoCloseable {
                 Cli.of(nodes, user.at()).environment());
         user.out("load -i " + files().resolve("box.tar"));
         return user;
+    }
+
+    /**
+     * Switches the cluster to TLS, which named tokens need, and returns the administrator's CLI. Further token files must be in
+     * {@link #files}, beside the CA's certificate.
+     */
+    Cli secure() throws IOException {
+        LocalCluster.Member node = nodes.member("node-1");
+        Cli plain = Cli.of(nodes, node);
+        List<String> command = new ArrayList<>(List.of("env"));
+        plain.environment().forEach((name, value) -> command.add(name + "=" + value));
+        command.addAll(Cli.command(List.of(), "cluster", "secure"));
+        External.run(300, namespaces.get(0).wrap(command));
+        Files.copy(node.data().resolve("authority.pem"), files().resolve("authority.pem"));
+        Path token = Files.copy(nodes.tokenFile(), files().resolve("token"));
+        return plain.withVariables(Map.of("STARDUST_NODE", node.address() + ":" + node.portBase(), "STARDUST_TOKEN_FILE", token.toString()));
     }
 
     Path files() {

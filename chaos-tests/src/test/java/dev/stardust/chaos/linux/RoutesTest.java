@@ -1,29 +1,31 @@
 package dev.stardust.chaos.linux;
 
-import java.net.URI;
-import dev.stardust.chaos.Operator;
-import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.External;
+import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.chaos.Cli;
+import dev.stardust.cluster.background.Background;
 import dev.stardust.ops.client.Route;
 import dev.stardust.ops.client.StardustClient;
+import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import java.util.stream.Stream;
-import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.Timeout;
 
 /** Tests who gets which host name, and who sees a clone's key. */
-@ExtendWith(SharedCluster.class)
-@Order(2)
+@Timeout(600)
 class RoutesTest {
     private static final String COMPOSE =
             """
@@ -31,98 +33,130 @@ class RoutesTest {
             services:
               web:
                 image: box
-                command: [sleep, "9999"]
+                command: [sh, -c, 'mkdir -p /tmp/api; echo $$BASE | tee /tmp/index.html >/tmp/api/index.html; exec busybox httpd -f -p 8000 -h /tmp']
                 stop_grace_period: 0s
                 mem_limit: 32m
                 environment: {BASE: "${STARDUST_URL_WEB:-https://site.test}"}
-                x-stardust: {http: {hosts: [%s], port: 8000}}
+                x-stardust: {http: [%s]}
             """;
+    private static final String SITE = "{hosts: [site.test], port: 8000}";
     private static final Pattern PREVIEW = Pattern.compile("https://web-site-pr\\.pr\\.test/\\?stardust-key=(\\w{32})\\n");
 
     private Path directory;
-    private Operator admin;
+    private String address;
+    private Cli admin;
+
+    private static Cli.Answer type(Cli user, String line) throws Exception {
+        return user.run(line.split(" ", -1));
+    }
 
     private Cli token(String name, String options) throws Exception {
-        String token = admin.out("token create " + name + " --format {{.token}} " + options);
+        String token = type(admin, "token create " + name + " --format {{.token}} " + options).ok().out();
         Path file = Files.writeString(directory.resolve(name), token);
-        return admin.cli().withVariables(Map.of("STARDUST_TOKEN_FILE", file.toString()));
+        return admin.withVariables(Map.of("STARDUST_TOKEN_FILE", file.toString()));
     }
 
-    private Cli.Answer deploy(Cli user, String hosts, String name) throws Exception {
-        Path file = Files.writeString(directory.resolve("compose.yaml"), COMPOSE.formatted(hosts));
-        return user.run("deploy", file.toString(), "--runtime", "container", "--name", name);
+    private Cli.Answer deploy(Cli user, String name, String routes) throws Exception {
+        Path file = Files.writeString(directory.resolve("compose.yaml"), COMPOSE.formatted(routes));
+        return type(user, "deploy " + file + " --runtime container --name " + name);
     }
 
-    private List<String> names() {
-        return admin.get("/ingress").path("routes").findValuesAsText("name").stream().sorted().toList();
+    private Set<String> names() throws Exception {
+        return Set.copyOf(type(admin, "ingress ls -o json").ok().json().findValuesAsText("name"));
+    }
+
+    /** Returns the bodies of the responses. The URL may have one of curl's ranges. */
+    private String curl(String url, String header) {
+        return External.run(120, List.of("curl", "-sk", "--noproxy", "*", "--connect-to", "::" + address + ":", "-H", header, url));
     }
 
     @Test
-    void aNameNeedsAGrantAndACloneGetsItsOwnPrivateUrl(NetworkHosts hosts) throws Exception {
-        admin = hosts.user();
-        directory = Files.createDirectory(admin.nodes().directory().resolve("routes"));
-        String operator = "--role operator --allow-containers --prefix site --allow-domain site.test";
-        Cli ann = token("ann", operator);
-        Cli ci = token("ci", operator + " --allow-domain pr.test");
-        Cli viewer = token("viewer", "--role viewer");
-        deploy(ann, "site.test", "site").refused(6, "stardust ingress enable");
-        try {
-            admin.out("ingress enable --internal");
-            assertTrue(deploy(ann, "site.test", "site").ok().out().contains("https://site.test/"));
-            assertTrue(ann.run("deployment", "clone", "site", "site-none").ok().err().contains("site-none has no URL"));
-            assertEquals(List.of("site.test"), names());
-            admin.out("deployment rm --force site-none");
-            admin.out("ingress enable --internal --previews pr.test");
+    void aNameNeedsAGrantAndACloneGetsItsOwnPrivateUrl() throws Exception {
+        try (ContainerHosts hosts = new ContainerHosts(9)) {
+            address = hosts.add().start().at().address();
+            directory = hosts.files();
+            admin = hosts.secure();
+            String operator = "--role operator --allow-containers --prefix site --allow-domain site.test";
+            Cli ann = token("ann", operator);
+            deploy(ann, "site", SITE).refused(6, "stardust ingress enable");
+            type(admin, "ingress enable --internal").ok();
+            assertTrue(deploy(ann, "site", SITE).ok().out().contains("https://site.test/"));
+            assertTrue(type(ann, "deployment clone site site-none").ok().err().contains("site-none has no URL"));
+            assertEquals(Set.of("site.test"), names());
+            type(admin, "deployment rm --force site-none").ok();
+            type(admin, "ingress enable --internal --previews pr.test").ok();
 
+            changePathsUnderLoad(ann);
             changeNames(ann);
-            clonePrivately(ann, ci, viewer);
+            clonePrivately(ann, token("ci", operator + " --allow-domain pr.test"), token("viewer", "--role viewer"));
 
-            admin.out("deployment rm --force site-pr");
-            admin.out("deployment rm --force site");
-            assertEquals(List.of(), names());
-        } finally {
-            admin.out("ingress disable");
-            admin.out("token revoke ann ci viewer");
+            type(admin, "deployment rm --force site-pr site").ok();
+            assertEquals(Set.of(), names());
         }
     }
 
-    private void changeNames(Cli ann) throws Exception {
-        String process = admin.shell("site-web", "cat /proc/1/stat").split(" ")[21];
-        deploy(ann, "bank.test", "site").refused(6, "the host name bank.test (--allow-domain)");
-        deploy(ann, "site.test", "site2").refused(4, "the name belongs to deployment site");
-        deploy(admin.cli(), "bank.test", "site").ok();
-        deploy(ann, "site.test, www.site.test", "site").ok();
-        admin.type("ingress enable --internal --previews site.test").refused(4, "has the name www.site.test");
-        ann.run("deployment", "rollback", "site").refused(6, "the host name bank.test (--allow-domain)");
+    private void changePathsUnderLoad(Cli ann) throws Exception {
+        eventually(() -> assertEquals("https://site.test\n", curl("https://site.test/", "A: b")));
+        AtomicBoolean done = new AtomicBoolean();
+        FutureTask<Set<String>> load = new FutureTask<>(() -> {
+            Set<String> responses = new TreeSet<>();
+            do {
+                curl("https://site.test/api/?[1-200]", "A: b").lines().forEach(responses::add);
+            } while (!done.get());
+            return responses;
+        });
+        Background.shared().run("test", load);
+        try {
+            for (int round = 0; round < 3; round++) {
+                deploy(ann, "site", SITE + ", " + SITE.replace("port", "path: /api, port")).ok();
+                deploy(ann, "site", SITE).ok();
+            }
+        } finally {
+            done.set(true);
+        }
+        assertEquals(Set.of("https://site.test"), load.get());
+    }
 
-        assertEquals(List.of("site.test", "www.site.test"), names());
-        assertEquals(process, admin.shell("site-web", "cat /proc/1/stat").split(" ")[21], "its start time");
-        assertEquals(8000, admin.get("/vms/site-web").at("/http/0/port").asInt());
+    private void changeNames(Cli ann) throws Exception {
+        type(admin, "exec site-web touch /dev/shm/running").ok();
+        String bank = SITE.replace("site", "bank");
+        deploy(ann, "site", bank).refused(6, "the host name bank.test (--allow-domain)");
+        deploy(ann, "site2", SITE).refused(4, "the name belongs to deployment site");
+        deploy(admin, "site", bank).ok();
+        deploy(ann, "site", SITE.replace("]", ", www.site.test]")).ok();
+        type(ann, "deployment rollback site").refused(6, "the host name bank.test (--allow-domain)");
+        type(admin, "ingress enable --internal --previews site.test").refused(4, "has the name www.site.test");
+
+        assertEquals(Set.of("site.test", "www.site.test"), names());
+        type(admin, "exec site-web cat /dev/shm/running").ok();
+        assertTrue(type(admin, "inspect site-web").ok().out().contains("www.site.test"));
     }
 
     private void clonePrivately(Cli ann, Cli ci, Cli viewer) throws Exception {
-        ann.run("deployment", "clone", "site", "site-pr").refused(6, "web-site-pr.pr.test (--allow-domain)");
-        String printed = ci.run("deployment", "clone", "site", "site-pr").ok().out();
+        type(ann, "deployment clone site site-pr").refused(6, "web-site-pr.pr.test (--allow-domain)");
+        String printed = type(ci, "deployment clone site site-pr").ok().out();
         Matcher url = PREVIEW.matcher(printed);
         assertTrue(url.find(), printed);
         String key = url.group(1);
 
-        String deployed = deploy(ci, "site.test, new.site.test", "site-pr").ok().out();
-        assertEquals("https://web-site-pr.pr.test\n", admin.shell("site-pr-web", "echo $BASE"));
-        assertEquals(List.of("site.test", "web-site-pr.pr.test", "www.site.test"), names());
-        assertEquals(url.group(), ci.run("deployment", "urls", "site-pr", "-q").ok().out());
-        ann.run("deployment", "urls", "site-pr").refused(6, "--allow-domain");
-        viewer.run("deployment", "urls", "site-pr").refused(6, "viewer");
-        Stream.of("/deployments/site-pr", "/vms/site-pr-web", "/jobs", "/events", "/audit", "/ingress")
-                .map(admin::get)
-                .map(JsonNode::toString)
-                .forEach(visible -> assertFalse((visible + deployed).contains(key), visible));
+        String deployed = deploy(ci, "site-pr", SITE.replace("]", ", new.site.test]")).ok().out();
+        String preview = "https://web-site-pr.pr.test";
+        eventually(() -> assertEquals(preview + "\n", curl(preview, "Stardust-Key: " + key)));
+        assertTrue(curl(preview, "A: b").startsWith("403"));
+        assertEquals(Set.of("site.test", "www.site.test", "web-site-pr.pr.test"), names());
+        assertEquals(url.group(), type(ci, "deployment urls site-pr -q").ok().out());
+        type(ann, "deployment urls site-pr").refused(6, "--allow-domain");
+        type(viewer, "deployment urls site-pr").refused(6, "viewer");
+        assertFalse(deployed.contains(key), deployed);
+        for (String command : List.of("deployment inspect site-pr", "inspect site-pr-web", "job ls", "events", "audit")) {
+            assertFalse(type(admin, command + " -o json").ok().out().contains(key), command);
+        }
 
-        Map<String, String> node = admin.cli().environment();
-        StardustClient client = StardustClient.of(node.get("STARDUST_NODE"), Path.of(node.get("STARDUST_TOKEN_FILE")));
+        StardustClient client = StardustClient.of(admin.environment().get("STARDUST_NODE"), directory.resolve("token"));
         assertEquals(key, client.deploymentUrls("site-pr").get(0).key());
         client.cloneDeploymentPublicly("site-pr", "open", null);
         assertEquals(List.of(new Route("web", URI.create("https://web-open.pr.test/"), 8000, null)), client.deploymentUrls("open"));
+        eventually(() -> assertEquals("https://web-site-pr.pr.test\n", curl("https://web-open.pr.test/", "A: b")));
         client.removeDeployment("open");
     }
 }

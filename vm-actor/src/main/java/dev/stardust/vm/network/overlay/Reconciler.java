@@ -69,6 +69,7 @@ final class Reconciler {
     private final Runnable rulesDeleted;
     private final Map<String, Optional<String>> resolvedHosts = new HashMap<>();
     private final PortReservations reservations = new PortReservations();
+    private final RemovedRoutes removedRoutes = new RemovedRoutes();
     private final CertificateKeys keys;
     private volatile Router router;
     private volatile IngressProxy proxy;
@@ -340,7 +341,7 @@ final class Reconciler {
             }
         }
         handedTo.keySet().removeIf(moved -> !ports.contains(moved) && !placedHere.contains(moved));
-        return new RouterPlan(
+        RouterPlan plan = new RouterPlan(
                 ClusterSubnet.of(state),
                 host.id(),
                 routers,
@@ -349,7 +350,9 @@ final class Reconciler {
                 Set.copyOf(held),
                 Map.copyOf(handedTo),
                 nodes(state),
-                ProxyPlan.of(state).orElse(null));
+                ProxyPlan.of(state).orElse(null),
+                Map.of());
+        return removedRoutes.addedTo(plan, System.nanoTime());
     }
 
     private void reservePorts(RouterPlan plan) {

@@ -29,6 +29,7 @@ import java.util.TreeMap;
  * @param handedTo the target host of each address whose migration the cluster state does not show yet
  * @param nodes the IPv4 addresses and ports of all nodes, including those without a router
  * @param proxy null while the ingress is disabled
+ * @param removedRoutes see {@link RemovedRoutes}
  */
 record RouterPlan(
         ClusterSubnet subnet,
@@ -39,7 +40,8 @@ record RouterPlan(
         Set<Integer> held,
         Map<Integer, String> handedTo,
         Set<HostAddress> nodes,
-        ProxyPlan proxy) {
+        ProxyPlan proxy,
+        Map<ProxyPlan.Route, List<Backend>> removedRoutes) {
     /** Marks the routes of a plan, so that a restarted node can list them. */
     static final int PROTOCOL = 83;
 
@@ -51,6 +53,10 @@ record RouterPlan(
 
     /** A published port, and a VM that publishes it. */
     record Backend(NetworkMember vm, PublishedPort port) {}
+
+    RouterPlan withRemovedRoutes(Map<ProxyPlan.Route, List<Backend>> routes) {
+        return new RouterPlan(subnet, self, routers, members, attached, held, handedTo, nodes, proxy, routes);
+    }
 
     RouterEntry own() {
         return routers.get(self);
@@ -113,7 +119,7 @@ record RouterPlan(
         }
         Map<List<String>, ProxyPlan.Route> routes = new HashMap<>();
         proxy.routes().forEach(route -> routes.put(List.of(route.deployment(), route.host(), route.path()), route));
-        Map<ProxyPlan.Route, List<Backend>> backends = new LinkedHashMap<>();
+        Map<ProxyPlan.Route, List<Backend>> backends = new LinkedHashMap<>(removedRoutes);
         for (NetworkMember vm : members) {
             for (HttpRoute http : vm.settings().http()) {
                 for (String host : http.hosts()) {

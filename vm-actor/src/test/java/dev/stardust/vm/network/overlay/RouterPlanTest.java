@@ -57,7 +57,7 @@ class RouterPlanTest {
                 held,
                 handedTo,
                 Set.of(),
-                null);
+                null, Map.of());
     }
 
     private static RouterPlan plan(List<NetworkMember> members) {
@@ -127,7 +127,7 @@ class RouterPlanTest {
     @Test
     void encryptingHostNeverRoutesToAPlainOne() {
         Map<String, RouterEntry> routers = Map.of("a", router(0, "key"), "b", router(1, "key"), "c", router(2, null));
-        RouterPlan plan = new RouterPlan(SUBNET, "a", routers, List.of(), Set.of(), Set.of(), Map.of(), Set.of(), null);
+        RouterPlan plan = new RouterPlan(SUBNET, "a", routers, List.of(), Set.of(), Set.of(), Map.of(), Set.of(), null, Map.of());
         assertEquals(Set.of("b"), plan.peers().keySet());
         assertEquals(1499, plan.pathMtu());
     }
@@ -173,12 +173,35 @@ class RouterPlanTest {
         assertTrue(script.contains("tcp dport 8080 dnat to numgen inc mod 1 map { 0 : 10.212.0.2 } : 80"), script);
     }
 
-    private static String routing(String owner, NetworkMember... members) {
-        ProxyPlan.Route route = new ProxyPlan.Route("shop.example.org", "/", owner, 20_000, null);
-        ProxyPlan proxy = new ProxyPlan(null, List.of(), List.of(route), Map.of(), Map.of());
+    private static RouterPlan withRoutes(List<ProxyPlan.Route> routes, NetworkMember... members) {
+        ProxyPlan proxy = new ProxyPlan(null, List.of(), routes, Map.of(), Map.of());
         Map<String, RouterEntry> routers = Map.of("a", router(0, null));
-        return RouterRules.of(new RouterPlan(
-                        SUBNET, "a", routers, List.of(members), Set.of(), Set.of(), Map.of(), Set.of(), proxy))
+        return new RouterPlan(SUBNET, "a", routers, List.of(members), Set.of(), Set.of(), Map.of(), Set.of(), proxy, Map.of());
+    }
+
+    private static ProxyPlan.Route route(String owner) {
+        return new ProxyPlan.Route("shop.example.org", "/", owner, 20_000, null);
+    }
+
+    @Test
+    void aRemovedRouteKeepsItsVmsUntilTheProxyHasForgottenIt() {
+        RemovedRoutes removed = new RemovedRoutes();
+        RouterPlan before = withRoutes(List.of(route("shop")), routed(0, "shop", "/", Service.IN));
+        RouterPlan after = withRoutes(List.of(), routed(0, "shop", "/other", Service.IN));
+        assertEquals(before, removed.addedTo(before, 0));
+
+        assertTrue(routing(before).contains("10.212.0.2"), routing(before));
+        assertEquals(routing(before), routing(removed.addedTo(after, 1)));
+        assertEquals("", routing(removed.addedTo(withRoutes(List.of(), routed(0, "bank", "/", Service.IN)), 2)));
+        assertEquals(after, removed.addedTo(after, 2 + RemovedRoutes.GRACE.toNanos()));
+    }
+
+    private static String routing(String owner, NetworkMember... members) {
+        return routing(withRoutes(List.of(route(owner)), members));
+    }
+
+    private static String routing(RouterPlan plan) {
+        return RouterRules.of(plan)
                 .changeFrom(new NftTable())
                 .lines()
                 .filter(line -> line.startsWith("add rule ip stardust route_"))
