@@ -33,10 +33,9 @@ class RoutesTest {
             services:
               web:
                 image: box
-                command: [sh, -c, 'mkdir -p /tmp/api; echo $$BASE | tee /tmp/index.html >/tmp/api/index.html; exec busybox httpd -f -p 8000 -h /tmp']
+                command: [sh, -c, 'mkdir -p /tmp/api; echo ${STARDUST_URL_WEB:-https://site.test} | tee /tmp/index.html >/tmp/api/index.html; exec busybox httpd -f -p 8000 -h /tmp']
                 stop_grace_period: 0s
                 mem_limit: 32m
-                environment: {BASE: "${STARDUST_URL_WEB:-https://site.test}"}
                 x-stardust: {http: [%s]}
             """;
     private static final String SITE = "{hosts: [site.test], port: 8000}";
@@ -61,6 +60,12 @@ class RoutesTest {
         return type(user, "deploy " + file + " --runtime container --name " + name);
     }
 
+    /** A deploy that stores a variable's value prints a warning first. */
+    private static void assertRefused(Cli.Answer deploy, int code, String reason) {
+        assertEquals(code, deploy.code(), deploy::toString);
+        assertTrue(deploy.err().contains(reason), deploy::toString);
+    }
+
     private Set<String> names() throws Exception {
         return Set.copyOf(type(admin, "ingress ls -o json").ok().json().findValuesAsText("name"));
     }
@@ -78,7 +83,7 @@ class RoutesTest {
             admin = hosts.secure();
             String operator = "--role operator --allow-containers --prefix site --allow-domain site.test";
             Cli ann = token("ann", operator);
-            deploy(ann, "site", SITE).refused(6, "stardust ingress enable");
+            assertRefused(deploy(ann, "site", SITE), 6, "stardust ingress enable");
             type(admin, "ingress enable --internal").ok();
             assertTrue(deploy(ann, "site", SITE).ok().out().contains("https://site.test/"));
             assertTrue(type(ann, "deployment clone site site-none").ok().err().contains("site-none has no URL"));
@@ -90,7 +95,8 @@ class RoutesTest {
             changeNames(ann);
             clonePrivately(ann, token("ci", operator + " --allow-domain pr.test"), token("viewer", "--role viewer"));
 
-            type(admin, "deployment rm --force site-pr site").ok();
+            type(admin, "deployment rm --force site-pr").ok();
+            type(admin, "deployment rm --force site").ok();
             assertEquals(Set.of(), names());
         }
     }
@@ -120,8 +126,8 @@ class RoutesTest {
     private void changeNames(Cli ann) throws Exception {
         type(admin, "exec site-web touch /dev/shm/running").ok();
         String bank = SITE.replace("site", "bank");
-        deploy(ann, "site", bank).refused(6, "the host name bank.test (--allow-domain)");
-        deploy(ann, "site2", SITE).refused(4, "the name belongs to deployment site");
+        assertRefused(deploy(ann, "site", bank), 6, "the host name bank.test (--allow-domain)");
+        assertRefused(deploy(ann, "site2", SITE), 4, "the name belongs to deployment site");
         deploy(admin, "site", bank).ok();
         deploy(ann, "site", SITE.replace("]", ", www.site.test]")).ok();
         type(ann, "deployment rollback site").refused(6, "the host name bank.test (--allow-domain)");
