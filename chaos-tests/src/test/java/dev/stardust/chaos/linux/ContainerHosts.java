@@ -1,6 +1,5 @@
 package dev.stardust.chaos.linux;
 
-import java.util.Map;
 import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 
@@ -17,6 +16,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.stream.Stream;
 
 /** Nodes in network namespaces, which keep the bridges and firewall rules of containers away from this machine. */
@@ -81,7 +81,8 @@ final class ContainerHosts implements AutoCloseable {
         External.run(300, namespaces.get(0).wrap(command));
         Files.copy(node.data().resolve("authority.pem"), files().resolve("authority.pem"));
         Path token = Files.copy(nodes.tokenFile(), files().resolve("token"));
-        return plain.withVariables(Map.of("STARDUST_NODE", node.address() + ":" + node.portBase(), "STARDUST_TOKEN_FILE", token.toString()));
+        return plain.withVariables(Map.of(
+                "STARDUST_NODE", node.address() + ":" + node.portBase(), "STARDUST_TOKEN_FILE", token.toString()));
     }
 
     Path files() {

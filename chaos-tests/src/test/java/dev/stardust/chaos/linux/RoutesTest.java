@@ -1,12 +1,12 @@
 package dev.stardust.chaos.linux;
 
-import dev.stardust.chaos.External;
 import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
+import dev.stardust.chaos.External;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.ops.client.Route;
 import dev.stardust.ops.client.StardustClient;
@@ -39,7 +39,8 @@ class RoutesTest {
                 x-stardust: {http: [%s]}
             """;
     private static final String SITE = "{hosts: [site.test], port: 8000}";
-    private static final Pattern PREVIEW = Pattern.compile("https://web-site-pr\\.pr\\.test/\\?stardust-key=(\\w{32})\\n");
+    private static final Pattern PREVIEW =
+            Pattern.compile("https://web-site-pr\\.pr\\.test/\\?stardust-key=(\\w{32})\\n");
 
     private Path directory;
     private String address;
@@ -50,7 +51,9 @@ class RoutesTest {
     }
 
     private Cli token(String name, String options) throws Exception {
-        String token = type(admin, "token create " + name + " --format {{.token}} " + options).ok().out();
+        String token = type(admin, "token create " + name + " --format {{.token}} " + options)
+                .ok()
+                .out();
         Path file = Files.writeString(directory.resolve(name), token);
         return admin.withVariables(Map.of("STARDUST_TOKEN_FILE", file.toString()));
     }
@@ -72,7 +75,8 @@ class RoutesTest {
 
     /** Returns the bodies of the responses. The URL may have one of curl's ranges. */
     private String curl(String url, String header) {
-        return External.run(120, List.of("curl", "-sk", "--noproxy", "*", "--connect-to", "::" + address + ":", "-H", header, url));
+        return External.run(
+                120, List.of("curl", "-sk", "--noproxy", "*", "--connect-to", "::" + address + ":", "-H", header, url));
     }
 
     @Test
@@ -114,7 +118,8 @@ class RoutesTest {
         Background.shared().run("test", load);
         try {
             for (int round = 0; round < 3; round++) {
-                deploy(ann, "site", SITE + ", " + SITE.replace("port", "path: /api, port")).ok();
+                deploy(ann, "site", SITE + ", " + SITE.replace("port", "path: /api, port"))
+                        .ok();
                 deploy(ann, "site", SITE).ok();
             }
         } finally {
@@ -145,7 +150,9 @@ class RoutesTest {
         assertTrue(url.find(), printed);
         String key = url.group(1);
 
-        String deployed = deploy(ci, "site-pr", SITE.replace("]", ", new.site.test]")).ok().out();
+        String deployed = deploy(ci, "site-pr", SITE.replace("]", ", new.site.test]"))
+                .ok()
+                .out();
         String preview = "https://web-site-pr.pr.test";
         eventually(() -> assertEquals(preview + "\n", curl(preview, "Stardust-Key: " + key)));
         assertTrue(curl(preview, "A: b").startsWith("403"));
@@ -154,14 +161,17 @@ class RoutesTest {
         type(ann, "deployment urls site-pr").refused(6, "--allow-domain");
         type(viewer, "deployment urls site-pr").refused(6, "viewer");
         assertFalse(deployed.contains(key), deployed);
-        for (String command : List.of("deployment inspect site-pr", "inspect site-pr-web", "job ls", "events", "audit")) {
+        for (String command :
+                List.of("deployment inspect site-pr", "inspect site-pr-web", "job ls", "events", "audit")) {
             assertFalse(type(admin, command + " -o json").ok().out().contains(key), command);
         }
 
         StardustClient client = StardustClient.of(admin.environment().get("STARDUST_NODE"), directory.resolve("token"));
         assertEquals(key, client.deploymentUrls("site-pr").get(0).key());
         client.cloneDeploymentPublicly("site-pr", "open", null);
-        assertEquals(List.of(new Route("web", URI.create("https://web-open.pr.test/"), 8000, null)), client.deploymentUrls("open"));
+        assertEquals(
+                List.of(new Route("web", URI.create("https://web-open.pr.test/"), 8000, null)),
+                client.deploymentUrls("open"));
         eventually(() -> assertEquals("https://web-site-pr.pr.test\n", curl("https://web-open.pr.test/", "A: b")));
         client.removeDeployment("open");
     }

@@ -128,8 +128,8 @@ public final class RouteClaims {
             if (previews != null && route.preview() == null && host.endsWith("." + previews)) {
                 throw new ClusterException(
                         ErrorCode.CONFLICT,
-                        "cannot reserve " + previews + " for clones: deployment " + route.deployment() + " has the name "
-                                + host + ". Choose another domain for --previews");
+                        "cannot reserve " + previews + " for clones: deployment " + route.deployment()
+                                + " has the name " + host + ". Choose another domain for --previews");
             }
         });
     }

@@ -1,10 +1,10 @@
 package dev.stardust.vm.state;
 
-import dev.stardust.vm.spec.network.HttpRoute;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.stardust.vm.spec.CloneSettings;
 import dev.stardust.vm.spec.DeployOverrides;
+import dev.stardust.vm.spec.network.HttpRoute;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashMap;
@@ -61,7 +61,8 @@ final class DeploymentSnapshotFormatTest {
         assertGolden(
                 """
                 {"deployment":"c","ports":{"/":20000},"preview":{"keyDigest":"ab","formerNames":{"a.example":"b.example"}}}""",
-                new RouteEntry("c", Map.of("/", 20_000), new RouteEntry.Preview("ab", Map.of("a.example", "b.example"))));
+                new RouteEntry(
+                        "c", Map.of("/", 20_000), new RouteEntry.Preview("ab", Map.of("a.example", "b.example"))));
         assertGolden(
                 """
                 {"hosts":["a.example"],"path":"/api","port":80}""",

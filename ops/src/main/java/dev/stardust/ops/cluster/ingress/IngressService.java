@@ -1,6 +1,5 @@
 package dev.stardust.ops.cluster.ingress;
 
-import dev.stardust.vm.state.RouteClaims;
 import dev.stardust.cluster.kv.Change;
 import dev.stardust.cluster.kv.Compare;
 import dev.stardust.cluster.kv.Op;
@@ -21,6 +20,7 @@ import dev.stardust.vm.state.IssuerEntry;
 import dev.stardust.vm.state.Kind;
 import dev.stardust.vm.state.NetworkClaims;
 import dev.stardust.vm.state.RenewalEntry;
+import dev.stardust.vm.state.RouteClaims;
 import dev.stardust.vm.state.StateCache;
 import java.io.IOException;
 import java.time.Instant;

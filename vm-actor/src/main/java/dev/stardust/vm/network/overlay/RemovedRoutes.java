@@ -31,20 +31,25 @@ final class RemovedRoutes {
                 .map(Route::port)
                 .collect(Collectors.toSet());
         previous.forEach((route, backends) -> removed.putIfAbsent(route, new Removed(backends, nowNs)));
-        removed.entrySet().removeIf(route -> ports.contains(route.getKey().port())
-                || nowNs - route.getValue().sinceNs() > GRACE.toNanos());
+        removed.entrySet()
+                .removeIf(route -> ports.contains(route.getKey().port())
+                        || nowNs - route.getValue().sinceNs() > GRACE.toNanos());
         previous = plan.routed();
         if (removed.isEmpty()) {
             return plan;
         }
         // A VM may have stopped or moved since, and its name may belong to another deployment now.
-        Map<String, NetworkMember> members = plan.members().stream().collect(Collectors.toMap(NetworkMember::vm, vm -> vm));
+        Map<String, NetworkMember> members =
+                plan.members().stream().collect(Collectors.toMap(NetworkMember::vm, vm -> vm));
         Map<Route, List<Backend>> kept = new HashMap<>();
-        removed.forEach((route, last) -> kept.put(route, last.backends().stream()
-                .flatMap(backend -> Stream.ofNullable(members.get(backend.vm().vm()))
-                        .filter(vm -> vm.deployment().equals(route.deployment()))
-                        .map(vm -> new Backend(vm, backend.port())))
-                .toList()));
+        removed.forEach((route, last) -> kept.put(
+                route,
+                last.backends().stream()
+                        .flatMap(backend -> Stream.ofNullable(
+                                        members.get(backend.vm().vm()))
+                                .filter(vm -> vm.deployment().equals(route.deployment()))
+                                .map(vm -> new Backend(vm, backend.port())))
+                        .toList()));
         kept.values().removeIf(List::isEmpty);
         return plan.withRemovedRoutes(kept);
     }

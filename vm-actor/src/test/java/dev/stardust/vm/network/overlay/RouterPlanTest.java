@@ -57,7 +57,8 @@ class RouterPlanTest {
                 held,
                 handedTo,
                 Set.of(),
-                null, Map.of());
+                null,
+                Map.of());
     }
 
     private static RouterPlan plan(List<NetworkMember> members) {
@@ -127,7 +128,8 @@ class RouterPlanTest {
     @Test
     void encryptingHostNeverRoutesToAPlainOne() {
         Map<String, RouterEntry> routers = Map.of("a", router(0, "key"), "b", router(1, "key"), "c", router(2, null));
-        RouterPlan plan = new RouterPlan(SUBNET, "a", routers, List.of(), Set.of(), Set.of(), Map.of(), Set.of(), null, Map.of());
+        RouterPlan plan =
+                new RouterPlan(SUBNET, "a", routers, List.of(), Set.of(), Set.of(), Map.of(), Set.of(), null, Map.of());
         assertEquals(Set.of("b"), plan.peers().keySet());
         assertEquals(1499, plan.pathMtu());
     }
@@ -176,7 +178,8 @@ class RouterPlanTest {
     private static RouterPlan withRoutes(List<ProxyPlan.Route> routes, NetworkMember... members) {
         ProxyPlan proxy = new ProxyPlan(null, List.of(), routes, Map.of(), Map.of());
         Map<String, RouterEntry> routers = Map.of("a", router(0, null));
-        return new RouterPlan(SUBNET, "a", routers, List.of(members), Set.of(), Set.of(), Map.of(), Set.of(), proxy, Map.of());
+        return new RouterPlan(
+                SUBNET, "a", routers, List.of(members), Set.of(), Set.of(), Map.of(), Set.of(), proxy, Map.of());
     }
 
     private static ProxyPlan.Route route(String owner) {
