@@ -170,7 +170,7 @@ public final class DeploymentPlan {
         if (options.choosesFile() && !options.back()) {
             RouteClaims.requireIngress(clusterState, entries);
         }
-        RouteClaims.require(clusterState, entries, options.back());
+        RouteClaims.require(clusterState, deployment, entries, options.back());
         wanted.stream().filter(vm -> vm.ruled().idleTimeoutS() != null).forEach(DeploymentPlan::requireCanSleep);
         if (options.plan() != null && !options.plan().equals(plan.id())) {
             throw new ClusterException(

@@ -233,6 +233,22 @@ class RouteClaimsTest {
     }
 
     @Test
+    void aSurplusVmIsRestoredWithoutTheNameThatAnotherDeploymentHasTaken() {
+        deploy(plan(file("shop", API)));
+        deploy(plan(file("shop", WEB.replace("a.example", "b.example"))));
+        deploy(plan(file("blog", WEB)));
+        String before = routes();
+        VmEntry surplus = now().vms().get("shop-api");
+        write(VmRemoval.deleteOps(now(), "shop-api").toArray(Op[]::new));
+
+        begin(DeploymentPlan.of(now(), "", List.of(surplus), new DeployOptions(false, Set.of(), true)));
+        assertEquals(before, routes());
+        assertRefused(
+                "belongs to deployment blog",
+                () -> DeploymentPlan.of(now(), "shop", List.of(surplus), new DeployOptions(false, Set.of(), true)));
+    }
+
+    @Test
     void aServiceStopsWhenAnotherTakesItsRoute() {
         deploy(plan(file("shop", WEB)));
         DeploymentSpec next = DeploymentSpec.parse("f", file("shop", WEB.replace("name: web", "name: www")));

@@ -45,16 +45,22 @@ public final class RouteClaims {
     /**
      * Checks that VMs may have their routes and their published ports.
      *
+     * @param deployment empty for a single VM, which may be restored into its deployment
      * @param restores whether the VMs come from a snapshot or a backup. Their data must come back even without the ingress
      * @throws ClusterException CONFLICT if a name or a port is taken; REFUSED if the ingress cannot serve the routes
      */
-    public static void require(ClusterState state, List<VmEntry> vms, boolean restores) {
+    public static void require(ClusterState state, String deployment, List<VmEntry> vms, boolean restores) {
         Set<String> added = new HashSet<>();
         for (VmEntry vm : vms) {
             Stream.concat(NetworkClaims.clusterPorts(vm).stream(), NetworkClaims.natPorts(vm).stream())
                     .forEach(port -> requireNoIngressPort(state, vm, port));
-            hostsOf(vm).forEach(host -> requireName(state, vm, host, restores));
             for (HttpRoute route : vm.ruled().http()) {
+                route.hosts().stream()
+                        // Another deployment may have taken the name of a surplus VM before the backup.
+                        .filter(host -> !deployment.isEmpty()
+                                || !WantedRoutes.isLeftover(
+                                        state, vm.deployment(), vm.spec().name(), host + route.path()))
+                        .forEach(host -> requireName(state, vm, host, restores));
                 route.hosts().stream()
                         .filter(host -> state.find(Kind.ROUTES, host)
                                 .filter(entry -> entry.ports().containsKey(route.path()))
@@ -135,7 +141,7 @@ public final class RouteClaims {
     }
 
     /** Returns the host names of a VM's routes. */
-    public static Stream<String> hostsOf(VmEntry vm) {
+    static Stream<String> hostsOf(VmEntry vm) {
         return vm.ruled().http().stream()
                 .flatMap(route -> route.hosts().stream())
                 .distinct();

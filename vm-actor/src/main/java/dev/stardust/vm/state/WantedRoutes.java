@@ -74,7 +74,7 @@ record WantedRoutes(Map<String, Set<String>> paths, RouteEntry.Preview preview) 
     }
 
     /** A VM that was scaled away or pruned keeps its entry, which must not keep a route that the file has dropped. */
-    private static boolean isLeftover(ClusterState state, String deployment, String vm, String address) {
+    static boolean isLeftover(ClusterState state, String deployment, String vm, String address) {
         return state.find(Kind.SERVING, vm).isEmpty()
                 && Optional.ofNullable(Revision.all(state, deployment).lastEntry())
                         .flatMap(last -> PARSED.computeIfAbsent(last.getValue(), InFile::of))
