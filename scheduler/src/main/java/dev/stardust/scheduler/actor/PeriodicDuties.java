@@ -48,7 +48,7 @@ record PeriodicDuties(
                 onLeader(Duration.ofSeconds(1), new InterruptedRequests(stateCache, queue, events, nobody)::tick),
                 onLeader(Duration.ofSeconds(1), new AutomaticMoves(stateCache, hosts, moves)::tick),
                 onLeader(Duration.ofSeconds(1), () -> checkClones(idleClones)),
-                onLeader(Duration.ofSeconds(1), new OutdatedRoutes(stateCache)::tick),
+                onLeader(Duration.ofSeconds(1), new RouteRepair(stateCache)::tick),
                 onLeader(Duration.ofSeconds(5), new ScheduledSnapshots(stateCache, hosts, Instant::now)::tick),
                 onLeader(Duration.ofSeconds(5), new ScheduledJobs(stateCache, hosts, events, Instant::now)::tick),
                 onLeader(Duration.ofSeconds(5), () -> queueSnapshots(schedules)),

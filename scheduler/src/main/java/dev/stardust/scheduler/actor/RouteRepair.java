@@ -10,14 +10,14 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Updates the ingress's routes after changes that no deploy has made, such as the exit of a surplus VM. */
-final class OutdatedRoutes {
-    private static final Logger LOG = LoggerFactory.getLogger(OutdatedRoutes.class);
+final class RouteRepair {
+    private static final Logger LOG = LoggerFactory.getLogger(RouteRepair.class);
 
     private final StateCache stateCache;
     private long checkedRevision = -1;
     private CompletableFuture<Void> writing = CompletableFuture.completedFuture(null);
 
-    OutdatedRoutes(StateCache stateCache) {
+    RouteRepair(StateCache stateCache) {
         this.stateCache = stateCache;
     }
 
