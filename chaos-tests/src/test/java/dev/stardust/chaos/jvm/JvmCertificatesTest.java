@@ -288,6 +288,21 @@ class JvmCertificatesTest extends OnThreeHosts {
         }
     }
 
+    @Test
+    @Tag("soak")
+    void aResetOfTheClusterKeyReplacesTheCaAndDropsUploads() throws Exception {
+        try (JvmCluster fresh = newCluster()) {
+            Operator there = fresh.operator();
+            there.out("ingress enable --internal");
+            there.out("ingress certificate add " + selfSigned("lost", "DNS:lost.test"));
+            String before = there.out("ingress ca");
+            LocalCluster.deleteTree(there.at().data().resolve("keys"));
+            eventually(() -> there.out("cluster reset-key --yes"));
+            eventually(() -> assertNotEquals(before, there.out("ingress ca")));
+            eventually(() -> assertEquals("", there.out("ingress certificate ls -q")));
+        }
+    }
+
     /** Returns the backup's URL. The ingress is then disabled, which frees its ports for another cluster. */
     private String backUp() throws Exception {
         user.out("ingress enable --internal --previews preview.test");

@@ -5,8 +5,10 @@ import static dev.stardust.ops.cluster.ingress.IngressStates.MINUTE;
 import static dev.stardust.ops.cluster.ingress.IngressStates.SHOP;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.vm.state.CertificateEntry;
 import dev.stardust.vm.state.IngressEntry;
 import dev.stardust.vm.state.Kind;
@@ -182,7 +184,14 @@ class CertificatePlanTest {
     }
 
     @Test
-    void aDisabledIngressOrdersNothingAndSaysSo() {
+    void aHostWithoutTheFeatureLevelIsNamed() {
+        String message = assertThrows(ClusterException.class, () -> IngressSettings.requireUsable(cluster.state))
+                .getMessage();
+        assertTrue(message.startsWith("host a runs an older"), message);
+    }
+
+    @Test
+    void aDisabledIngressOrdersNothingAndIsReported() {
         cluster.put(Kind.INGRESS.delete(IngressEntry.NAME));
         assertEquals(List.of(), cluster.steps());
         assertTrue(cluster.problems().get(0).contains("the ingress is disabled"));
