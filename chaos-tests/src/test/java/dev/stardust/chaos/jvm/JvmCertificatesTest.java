@@ -225,6 +225,8 @@ class JvmCertificatesTest extends OnThreeHosts {
         String own = selfSigned("own", "DNS:ann.test");
         String chain = Files.readString(files.resolve("own.crt"));
         String key = Files.readString(files.resolve("own.key"));
+        user.type("ingress certificate add " + Files.createFile(files.resolve("empty")))
+                .refused(2, "is empty");
         Path both = Files.writeString(
                 files.resolve("both.pem"), "\uFEFF" + (key + chain).replace("\n", "\r\n"), StandardCharsets.UTF_16LE);
         assertTrue(user.out("ingress certificate add " + both).startsWith("own_ann.test: valid for ann.test until"));

@@ -26,6 +26,9 @@ final class PemFile {
                     CliException.USAGE,
                     file + " is too large for a certificate or a key: check that it is the right file");
         }
+        if (bytes.length == 0) {
+            throw new CliException(CliException.USAGE, file + " is empty: check that it is the right file");
+        }
         if (Trust.isDer(bytes)) {
             throw new CliException(
                     CliException.USAGE,
