@@ -96,10 +96,12 @@ class RoutesTest {
             type(admin, "ingress enable --internal --previews pr.test").ok();
 
             changePathsUnderLoad(ann);
-            changeNames(ann);
+            String snapshot = changeNames(ann);
             clonePrivately(ann, token("ci", operator + " --allow-domain pr.test"), token("viewer", "--role viewer"));
 
             type(admin, "deployment rm --force site-pr").ok();
+            type(admin, "deployment restore site " + snapshot + " --forget").ok();
+            assertEquals(Set.of("bank.test"), names());
             type(admin, "deployment rm --force site").ok();
             assertEquals(Set.of(), names());
         }
@@ -128,19 +130,24 @@ class RoutesTest {
         assertEquals(Set.of("https://site.test"), load.get());
     }
 
-    private void changeNames(Cli ann) throws Exception {
+    /** Returns a snapshot in which the deployment has the name bank.test. */
+    private String changeNames(Cli ann) throws Exception {
         type(admin, "exec site-web touch /dev/shm/running").ok();
         String bank = SITE.replace("site", "bank");
         assertRefused(deploy(ann, "site", bank), 6, "the host name bank.test (--allow-domain)");
         assertRefused(deploy(ann, "site2", SITE), 4, "the name belongs to deployment site");
         deploy(admin, "site", bank).ok();
+        assertRefused(type(ann, "plan " + directory.resolve("compose.yaml")), 6, "bank.test (--allow-domain)");
+        String snapshot = type(admin, "deployment snapshot site").ok().out().strip();
         deploy(ann, "site", SITE.replace("]", ", www.site.test]")).ok();
         type(ann, "deployment rollback site").refused(6, "the host name bank.test (--allow-domain)");
+        type(ann, "deployment restore site " + snapshot).refused(6, "the host name bank.test (--allow-domain)");
         type(admin, "ingress enable --internal --previews site.test").refused(4, "has the name www.site.test");
 
         assertEquals(Set.of("site.test", "www.site.test"), names());
         type(admin, "exec site-web cat /dev/shm/running").ok();
         assertTrue(type(admin, "inspect site-web").ok().out().contains("www.site.test"));
+        return snapshot;
     }
 
     private void clonePrivately(Cli ann, Cli ci, Cli viewer) throws Exception {
