@@ -50,6 +50,11 @@ public final class Browser implements AutoCloseable {
 
     /** @param host the IP address of the pages */
     public Browser(String host) throws IOException {
+        this(List.of("--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE " + host));
+    }
+
+    /** @param options further options of Chromium, with resolver rules that allow only the test's addresses */
+    public Browser(List<String> options) throws IOException {
         if (!External.present("chromedriver")) {
             throw new IOException("chromedriver is missing: install the packages chromium and chromium-driver");
         }
@@ -66,7 +71,7 @@ public final class Browser implements AutoCloseable {
         try {
             LocalCluster.await("chromedriver listens", LIMIT_MS, this::isReady);
             session = "/session/"
-                    + send("POST", "/session", capabilities(host))
+                    + send("POST", "/session", capabilities(options))
                             .path("sessionId")
                             .asText();
             resize(1280, 760);
@@ -84,7 +89,7 @@ public final class Browser implements AutoCloseable {
         }
     }
 
-    private Map<String, ?> capabilities(String host) {
+    private Map<String, ?> capabilities(List<String> further) {
         List<String> options = new ArrayList<>(List.of(
                 "--headless",
                 "--disable-gpu",
@@ -92,8 +97,8 @@ public final class Browser implements AutoCloseable {
                 "--disable-background-networking",
                 "--disable-component-update",
                 "--no-proxy-server",
-                "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE " + host,
                 "--user-data-dir=" + profile.resolve("data")));
+        options.addAll(further);
         if (ProcessUser.isRoot()) {
             options.add("--no-sandbox"); // Chromium refuses to start as root otherwise.
         }

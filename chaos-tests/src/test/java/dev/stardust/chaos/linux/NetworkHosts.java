@@ -92,8 +92,8 @@ final class NetworkHosts implements SharedCluster.Hosts {
         Path pages = Files.createDirectories(nodes.directory().resolve("pages"));
         Files.writeString(pages.resolve("index.html"), PAGE + "\n");
         External.run(20, outside.wrap(List.of("ip", "address", "add", PUBLIC + "1/24", "dev", "lo")));
-        serve("busybox", "httpd", "-f", "-h", pages.toString());
-        serve(
+        serveOutside("busybox", "httpd", "-f", "-h", pages.toString());
+        serveOutside(
                 "dnsmasq",
                 "--keep-in-foreground",
                 "--conf-file=/dev/null",
@@ -107,20 +107,26 @@ final class NetworkHosts implements SharedCluster.Hosts {
                 "--address=/other.test/" + PUBLIC + "3");
     }
 
-    private void serve(String... command) throws IOException {
-        serve(outside, command);
+    Network.Namespace outside() {
+        return outside;
+    }
+
+    Process serveOutside(String... command) throws IOException {
+        return serve(outside, command);
     }
 
     /** Runs a server in a host's namespace until the hosts are closed. */
-    void serveOn(String host, String... command) throws IOException {
-        serve(namespaces.get(host), command);
+    Process serveOn(String host, String... command) throws IOException {
+        return serve(namespaces.get(host), command);
     }
 
-    private void serve(Network.Namespace namespace, String... command) throws IOException {
-        servers.add(new ProcessBuilder(namespace.wrap(List.of(command)))
+    private Process serve(Network.Namespace namespace, String... command) throws IOException {
+        Process server = new ProcessBuilder(namespace.wrap(List.of(command)))
                 .redirectErrorStream(true)
                 .redirectOutput(Redirect.DISCARD)
-                .start());
+                .start();
+        servers.add(server);
+        return server;
     }
 
     /** Runs a script that must succeed in a host's namespace, and returns its output. */
@@ -129,11 +135,11 @@ final class NetworkHosts implements SharedCluster.Hosts {
     }
 
     /** Runs a command on a host, whose node accepts it even while the cluster switches to TLS. */
-    void typeOn(String host, String line) {
+    String typeOn(String host, String line) {
         List<String> command = new ArrayList<>(List.of("env"));
         Cli.of(nodes, member(host)).environment().forEach((name, value) -> command.add(name + "=" + value));
         command.addAll(Cli.command(List.of(), line.split(" ", -1)));
-        External.run(300, namespaces.get(host).wrap(command));
+        return External.run(300, namespaces.get(host).wrap(command));
     }
 
     /** Makes the switch drop a host's larger packets silently. */
