@@ -229,8 +229,9 @@ packages_for() { # needs...
       registry)
         want docker-registry
         want skopeo
-        want nginx nginx-light
+        packages_for nginx
         ;;
+      nginx) want nginx nginx-light ;;
       containers) want systemd-nspawn systemd-container ;;
       browser) want chromedriver chromium chromium-driver fonts-dejavu-core ;;
       qemu_img) want qemu-img qemu-utils ;;
@@ -269,10 +270,10 @@ preflight_tools() { # needs...
     if [[ $packages == *docker-registry* && -d /run/systemd/system ]]; then systemctl mask docker-registry >&2 || true; fi
     # memcached runs only in guests.
     if [[ $packages == *memcached* && -d /run/systemd/system ]]; then systemctl mask memcached >&2 || true; fi
-    # Nodes and benchmarks start their own proxies. Debian's services stay off, but the user can still enable them.
+    # Nodes and tests start their own proxies. Debian's services could take port 80, so they stay off until a user enables them.
     local proxies=() service
-    for service in haproxy caddy; do
-      if [[ " $packages " == *" $service "* && -d /run/systemd/system ]]; then proxies+=("$service"); fi
+    for service in haproxy caddy nginx; do
+      if [[ " $packages " == *" $service"* && -d /run/systemd/system ]]; then proxies+=("$service"); fi
     done
     [ ${#proxies[@]} -eq 0 ] || systemctl --quiet mask "${proxies[@]}" >&2 || true
     # shellcheck disable=SC2086

@@ -6,6 +6,7 @@ import dev.stardust.chaos.bench.density.DensityCommand;
 import dev.stardust.chaos.bench.disks.DisksCommand;
 import dev.stardust.chaos.bench.migrate.MigrateCommand;
 import dev.stardust.chaos.bench.network.ClonesCommand;
+import dev.stardust.chaos.bench.network.IngressCommand;
 import dev.stardust.chaos.bench.network.NetworkCommand;
 import dev.stardust.chaos.bench.sizes.SizesCommand;
 import dev.stardust.chaos.bench.store.StoreCommand;
@@ -28,6 +29,7 @@ public final class Benches {
         all.put("dashboard", new DashboardCommand());
         all.put("density", new DensityCommand());
         all.put("disks", new DisksCommand());
+        all.put("ingress", new IngressCommand());
         all.put("exits", new ExitsCommand());
         all.put("hotplug", new HotplugCommand());
         all.put("logs", new LogRateCommand());

@@ -42,6 +42,9 @@ class MonitoringTest {
             "stardust_cluster_host_blocks_collection",
             "stardust_file_system_size_bytes",
             "stardust_file_system_used_ratio",
+            "stardust_ingress_requests_total",
+            "stardust_ingress_errors_total",
+            "stardust_ingress_request_duration_seconds",
             "stardust_job_failed",
             "stardust_job_overdue",
             "stardust_job_last_success_timestamp_seconds");

@@ -85,13 +85,18 @@ record BenchCluster(Tunnel tunnel, LocalCluster nodes, List<Namespace> hosts) {
     }
 
     void importImage(boolean withKernel) throws IOException {
+        importImage(IMAGE, "iperf3", withKernel);
+    }
+
+    /** Imports an image with BusyBox and a program of this machine. */
+    void importImage(String name, String program, boolean withKernel) throws IOException {
         if (withKernel) {
             run("kernel import " + CloudKernel.newest().download());
         }
-        Path iperf = External.find("iperf3").orElseThrow();
+        Path binary = External.find(program).orElseThrow();
         List<Path> files = new ArrayList<>(
-                SharedLibraries.of(List.of(iperf), nodes.directory()).values());
-        files.add(iperf);
-        run("image import --name " + IMAGE + " " + ContainerArchive.withHostFiles(file(IMAGE + ".tar"), files));
+                SharedLibraries.of(List.of(binary), nodes.directory()).values());
+        files.add(binary);
+        run("image import --name " + name + " " + ContainerArchive.withHostFiles(file(name + ".tar"), files));
     }
 }
