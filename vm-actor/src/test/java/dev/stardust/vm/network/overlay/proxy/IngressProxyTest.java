@@ -12,6 +12,7 @@ import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.cluster.security.KeyWrapper;
 import dev.stardust.vm.network.Netns;
 import dev.stardust.vm.network.NetworkNamespace;
+import dev.stardust.vm.network.PidFile;
 import dev.stardust.vm.network.ProcessRunner;
 import dev.stardust.vm.network.overlay.proxy.ProxyPlan.Route;
 import dev.stardust.vm.platform.FileTree;
@@ -193,7 +194,7 @@ class IngressProxyTest {
             assertEquals("400", target(SHOP + path), path);
         }
         assertEquals("20000 /", target(PREVIEW, "-H", "Host: Shop.Example.test.:8443"));
-        assertEquals("400", target(SHOP, "--http1.1", "-H", "Host: shop.example.test/api"));
+        assertEquals("400", redirect(SHOP, "--http1.1", "-H", "Host: shop.example.test/api"));
         assertEquals("404", target(SHOP, "-H", "Host: shop.example.test.example.test"));
         assertEquals("curl 35", target("https://unknown.example.test"), "the wildcard serves only routed names");
         assertEquals("2", curl(SHOP, "-o", "/dev/null", "-w", "%{http_version}"));
@@ -295,6 +296,22 @@ class IngressProxyTest {
         proxy.follow(null);
         eventually(() -> assertFalse(proxy.report().isPresent()));
         assertEquals("curl 7", target(SHOP));
+    }
+
+    @Test
+    void proxyOfAnotherVersionIsReplaced() throws IOException {
+        Path files = directory.resolve("proxy");
+        List<String> command = new ArrayList<>(PidFile.commandLine(Long.parseLong(pid())));
+        int file = command.indexOf("-f") + 1;
+        command.set(file, Files.copy(Path.of(command.get(file)), files.resolve("old.cfg")).toString());
+        command.addAll(List.of("-sf", pid()));
+        router.runner().run(command, "");
+        String old = pid();
+
+        serve(ROUTES, List.of());
+        assertNotEquals(old, pid());
+        eventually(() -> assertFalse(PidFile.commandLine(Long.parseLong(old)).contains("-f")));
+        assertEquals("20001 /api", target(SHOP + "/api"));
     }
 
     @Test
