@@ -24,7 +24,7 @@ final class IngressClient implements AutoCloseable {
               while read -r line && line=${line%?} && [ -n "$line" ]; do
                 case $line in
                   content-length:*) length=${line#*: } ;;
-                  sec-websocket-key:*) key=${line#*: } ;;
+                  ?ec-?ebsocket-?ey:*) key=${line#*: } ;;
                   x?forwarded?for:* | x?real?ip:* | cookie:* | stardust-key:*) seen="$seen $line" ;;
                 esac
               done
