@@ -30,6 +30,8 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
@@ -67,14 +69,18 @@ class IngressProxyTest {
         directory = Files.createTempDirectory(Path.of("/dev/shm"), "proxy-test-");
         router.run("ip route add local 240.0.0.0/4 dev lo");
         for (Route route : ROUTES) {
-            HttpServer backend = router.call(() -> HttpServer.create(new InetSocketAddress(route.port()), 0));
-            backends.add(backend);
-            backend.createContext("/", IngressProxyTest::describe);
-            backend.start();
+            startBackend(route);
         }
         certificate = certificate("1");
         proxy = newProxy(directory);
         serve(ROUTES, List.of());
+    }
+
+    private void startBackend(Route route) throws Exception {
+        HttpServer backend = router.call(() -> HttpServer.create(new InetSocketAddress(route.port()), 0));
+        backends.add(backend);
+        backend.createContext("/", IngressProxyTest::describe);
+        backend.start();
     }
 
     @AfterEach
@@ -233,6 +239,9 @@ class IngressProxyTest {
     @Test
     void previewNeedsItsKeyWhichNeverReachesTheGuest() {
         assertEquals("403", target(PREVIEW));
+        for (int i = 0; i < 10; i++) {
+            assertEquals("403", target(PREVIEW, "-d", "body"));
+        }
         assertEquals("403", target(PREVIEW + "/?stardust-key=" + Sha256.of("secret"), "-H", "Stardust-Key: public"));
         assertEquals("403", target(SHOP, "-H", "Host: PR.example.test:443", "-b", "__Host-stardust-key="));
         assertEquals(
@@ -328,16 +337,25 @@ class IngressProxyTest {
     }
 
     @Test
+    void requestWaitsLongerForAPreviewThatIsFallingAsleep() throws Exception {
+        backends.forEach(backend -> backend.stop(0));
+        Future<String> preview = CompletableFuture.supplyAsync(() -> target(PREVIEW, "-b", COOKIE, "-d", "body"));
+        assertEquals("503", target(SHOP));
+        assertEquals("503", target(SHOP));
+        startBackend(CLONE);
+        assertEquals("20002 /", preview.get());
+        assertEquals(List.of("2 2", "0 0", "1 0"), counts());
+    }
+
+    private List<String> counts() throws IOException {
+        return proxy.counts().stream().map(counts -> counts.requests() + " " + counts.errors()).toList();
+    }
+
+    @Test
     void countsResponsesAndClosesIdleConnectionsToGuests() throws IOException {
         curl(SHOP, SHOP, SHOP + "/api");
         curl(SHOP, "-H", "Fail: yes");
         eventually(() -> assertEquals("", router.run("ss -Htn state established dport = :20000")));
-        backends.get(1).stop(0);
-        assertEquals("503", target(SHOP + "/api"));
-        assertEquals(
-                List.of("3 1", "2 1", "0 0"),
-                proxy.counts().stream()
-                        .map(counts -> counts.requests() + " " + counts.errors())
-                        .toList());
+        assertEquals(List.of("3 1", "1 0", "0 0"), counts());
     }
 }
