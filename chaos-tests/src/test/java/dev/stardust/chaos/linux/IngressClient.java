@@ -60,7 +60,8 @@ final class IngressClient implements AutoCloseable {
     private List<String> curl(String host, String url, String... options) {
         String address = hosts.member(host).address();
         return Stream.concat(
-                        Stream.of(("curl -sS --noproxy * --cacert " + authorities + " --connect-to ::" + address + ": " + url)
+                        Stream.of(("curl -sS --noproxy * --cacert " + authorities + " --connect-to ::" + address + ": "
+                                        + url)
                                 .split(" ")),
                         Stream.of(options))
                 .toList();
@@ -100,7 +101,9 @@ final class IngressClient implements AutoCloseable {
             }
             eventually("a response after " + event, () -> responses() > before || !process.isAlive());
             String text = text();
-            assertTrue(process.isAlive(), event + " broke a connection: " + text.substring(Math.max(0, text.length() - 300)));
+            assertTrue(
+                    process.isAlive(),
+                    event + " broke a connection: " + text.substring(Math.max(0, text.length() - 300)));
         }
 
         private String text() throws IOException {
@@ -114,15 +117,25 @@ final class IngressClient implements AutoCloseable {
 
     /** Sends POSTs, which no client repeats, so often that the proxy's connection to the guest never idles. */
     Session load(String host, String url) throws IOException {
-        List<String> command =
-                curl(host, url + "?[1-100000]", "--rate", "20/s", "-d", "", "--fail", "--fail-early", "-w", "%{stderr}done\n");
+        List<String> command = curl(
+                host,
+                url + "?[1-100000]",
+                "--rate",
+                "20/s",
+                "-d",
+                "",
+                "--fail",
+                "--fail-early",
+                "-w",
+                "%{stderr}done\n");
         return start(command, "done", new byte[0]);
     }
 
     /** Opens a WebSocket over HTTP/1.1. */
     Session webSocket(String host, String name) throws IOException {
         byte[] maskedText = {(byte) 0x81, (byte) 0x81, 0, 0, 0, 0, 'x'};
-        String connect = "openssl s_client -quiet -connect " + hosts.member(host).address() + ":443 -servername " + name;
+        String connect =
+                "openssl s_client -quiet -connect " + hosts.member(host).address() + ":443 -servername " + name;
         Session session = start(List.of(connect.split(" ")), "pong", maskedText);
         String upgrade = "GET / HTTP/1.1\r\nHost: " + name + "\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
                 + "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n";

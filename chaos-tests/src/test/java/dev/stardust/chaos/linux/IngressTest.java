@@ -39,7 +39,8 @@ class IngressTest {
 
     /** If the proxy kept a connection to an old replica, the drain would outlast the test. */
     private static String deployment(String name, String... vms) {
-        return "{name: %s, network: %s, update: {healthyS: 0, drainS: 3600}, vms: %s}".formatted(name, name, List.of(vms));
+        return "{name: %s, network: %s, update: {healthyS: 0, drainS: 3600}, vms: %s}"
+                .formatted(name, name, List.of(vms));
     }
 
     /** @param label the first word of its responses */
@@ -58,14 +59,20 @@ class IngressTest {
     }
 
     private static String previewUrl(String output) {
-        return Pattern.compile("https://\\S+stardust-key=\\S+").matcher(output).results().findFirst().orElseThrow().group();
+        return Pattern.compile("https://\\S+stardust-key=\\S+")
+                .matcher(output)
+                .results()
+                .findFirst()
+                .orElseThrow()
+                .group();
     }
 
     @Test
     void everyHostServesRoutesThroughAnUpdate(NetworkHosts hosts) throws Exception {
         Operator user = hosts.user();
         Process squatter = hosts.serveOn("node-3", "busybox", "nc", "-ll", "-p", "443", "-e", "true");
-        eventually("port 443 is in use", () -> !hosts.on("node-3", "ss -Htln sport = :443").isEmpty());
+        eventually("port 443 is in use", () -> !hosts.on("node-3", "ss -Htln sport = :443")
+                .isEmpty());
         user.out("ingress enable --internal");
         try (IngressClient client = new IngressClient(hosts, user.out("ingress ca"))) {
             user.with("deploy", shop("old")).ok();
@@ -76,7 +83,8 @@ class IngressTest {
             squatter.destroy();
             assertGuestsSeeTheClient(hosts, client, "old");
             Path upload = Files.write(user.nodes().directory().resolve("upload"), new byte[64 << 20]);
-            assertTrue(client.get("node-2", SHOP + "/api", "-T", upload.toString()).startsWith("api /api 67108864 "));
+            assertTrue(
+                    client.get("node-2", SHOP + "/api", "-T", upload.toString()).startsWith("api /api 67108864 "));
             Files.delete(upload);
             assertProxyReachesOnlyRoutes(hosts, user.of("api", "address"));
 
@@ -104,7 +112,8 @@ class IngressTest {
             client.await(host, SHOP + "/apix", label + " /apix" + seen);
             assertEquals(
                     label + " /" + seen,
-                    client.get(host, SHOP, "-H", "X-Forwarded-For: a", "-H", "X_Forwarded_For: a", "-H", "X-Real-IP: a"));
+                    client.get(
+                            host, SHOP, "-H", "X-Forwarded-For: a", "-H", "X_Forwarded_For: a", "-H", "X-Real-IP: a"));
         }
     }
 
@@ -124,7 +133,10 @@ class IngressTest {
             user.out("ingress enable --previews preview.test " + ca.options());
             try (IngressClient client = new IngressClient(hosts, ca.root() + user.out("ingress ca"))) {
                 user.with("deploy", shop("old")).ok();
-                user.with("deploy", deployment("chat", vm("chat", "chat", "image: busybox", "hosts: [chat.node-2.test]"))).ok();
+                user.with(
+                                "deploy",
+                                deployment("chat", vm("chat", "chat", "image: busybox", "hosts: [chat.node-2.test]")))
+                        .ok();
                 assertGuestsSeeTheClient(hosts, client, "old");
                 client.await("node-1", CHAT, "chat ");
                 assertLeaderDiesDuringAnOrder(user, client, ca);
@@ -136,15 +148,19 @@ class IngressTest {
                     assertConnectionsSurvive(hosts, client, browser, List.of(load, socket));
                 }
                 hosts.typeOn("node-1", "cluster secure");
-                eventually("the tunnel is encrypted", () -> hosts.on("node-2", IN_ROUTER + "wg show all latest-handshakes")
-                        .lines()
-                        .filter(line -> !line.endsWith("\t0"))
-                        .count() == 2);
+                eventually(
+                        "the tunnel is encrypted",
+                        () -> hosts.on("node-2", IN_ROUTER + "wg show all latest-handshakes")
+                                        .lines()
+                                        .filter(line -> !line.endsWith("\t0"))
+                                        .count()
+                                == 2);
                 assertGuestsSeeTheClient(hosts, client, "new");
                 assertTokenCannotClaimAForeignName(hosts);
                 LocalCluster.killNode(hosts.member("node-2"));
                 LocalCluster.killNode(hosts.member("node-3"));
-                String ready = "curl -s --noproxy '*' -o /dev/null -w %{http_code} " + hosts.member("node-1").address() + ":"
+                String ready = "curl -s --noproxy '*' -o /dev/null -w %{http_code} "
+                        + hosts.member("node-1").address() + ":"
                         + hosts.member("node-1").portBase() + "/readyz";
                 eventually(() -> assertEquals("503", hosts.on("node-1", ready)));
                 assertGuestsSeeTheClient(hosts, client, "new");
@@ -155,7 +171,8 @@ class IngressTest {
     }
 
     /** The CA has reached the other two hosts for the first two names. */
-    private static void assertLeaderDiesDuringAnOrder(Operator user, IngressClient client, OutsideCa ca) throws Exception {
+    private static void assertLeaderDiesDuringAnOrder(Operator user, IngressClient client, OutsideCa ca)
+            throws Exception {
         String name = "blog.node-3.test";
         String leader = user.get("/cluster").path("leader").asText();
         long validations = ca.logged("Starting 3 validations");
@@ -183,12 +200,16 @@ class IngressTest {
         try (Browser browser = browser(hosts)) {
             browser.open(link);
             assertEquals("chat / 0 x-forwarded-for", browser.text("body").replaceFirst(":.*", ""));
-            assertEquals(url + " ", browser.script("return location.href + ' ' + document.cookie").asText());
+            assertEquals(
+                    url + " ",
+                    browser.script("return location.href + ' ' + document.cookie")
+                            .asText());
         }
 
         String probe = "for to in '%s 80' '%<s 443' '%s 443' '203.0.113.1 80'; do busybox nc $to </dev/null 2>/dev/null"
                 + " && echo open || echo refused; done";
-        String script = probe.formatted(hosts.member("node-1").address(), hosts.member("node-2").address());
+        String script = probe.formatted(
+                hosts.member("node-1").address(), hosts.member("node-2").address());
         assertEquals("open\nopen\nopen\nopen\n", user.shell("chat", script));
         assertEquals("refused\nrefused\nrefused\nopen\n", user.shell("pr-chat", script));
 
@@ -210,13 +231,16 @@ class IngressTest {
         Path directory = hosts.user().nodes().directory();
         Path token = Files.writeString(
                 Files.createTempFile(directory, "token-", ""),
-                hosts.typeOn("node-1", "token create ann --role operator --prefix ann --allow-domain node-1.test --format {{.token}}"));
+                hosts.typeOn(
+                        "node-1",
+                        "token create ann --role operator --prefix ann --allow-domain node-1.test --format {{.token}}"));
         for (String name : List.of("shop.node-1.test", "ann.node-2.test")) {
             Path file = Files.writeString(
                     directory.resolve("ann.yaml"),
                     deployment("ann", vm("ann-web", "ann", "image: busybox", "hosts: [" + name + "]")));
             String error = assertThrows(
-                            ToolException.class, () -> hosts.typeOn("node-1", "deploy --token-file " + token + " " + file))
+                            ToolException.class,
+                            () -> hosts.typeOn("node-1", "deploy --token-file " + token + " " + file))
                     .getMessage();
             assertTrue(error.contains(name), error);
         }
@@ -233,11 +257,14 @@ class IngressTest {
             NetworkHosts hosts, IngressClient client, Browser browser, List<Session> sessions) throws Exception {
         Operator user = hosts.user();
         browser.open(CHAT);
-        browser.script("window.socket = new WebSocket('wss://' + location.host); return new Promise(done => socket.onopen = done)");
+        browser.script(
+                "window.socket = new WebSocket('wss://' + location.host); return new Promise(done => socket.onopen = done)");
         assertUnharmedBy("the start", browser, sessions);
         eventually(() -> assertEquals(
                 1,
-                hosts.on("node-1", IN_ROUTER + "ss -Htn state established sport = :443").lines().count(),
+                hosts.on("node-1", IN_ROUTER + "ss -Htn state established sport = :443")
+                        .lines()
+                        .count(),
                 "the page and its WebSocket share an HTTP/2 connection"));
 
         user.out("migrate chat --to " + (user.of("chat", "host").equals("node-2") ? "node-3" : "node-2"));

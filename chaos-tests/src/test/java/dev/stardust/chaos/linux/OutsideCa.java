@@ -19,7 +19,10 @@ final class OutsideCa {
         directory = Files.createDirectory(hosts.user().nodes().directory().resolve("pebble"));
         StringBuilder dnsmasq = new StringBuilder(
                 "exec dnsmasq --keep-in-foreground --conf-file=/dev/null --pid-file= --no-resolv --no-hosts --port=8053 --local=/test/");
-        hosts.user().nodes().members().forEach(host -> dnsmasq.append(" --address=/" + host.name() + ".test/" + host.address()));
+        hosts.user()
+                .nodes()
+                .members()
+                .forEach(host -> dnsmasq.append(" --address=/" + host.name() + ".test/" + host.address()));
         nameServer = hosts.serveOutside("sh", "-c", dnsmasq.toString());
         run("openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=pebble -keyout key.pem"
                 + " -out cert.pem -addext subjectAltName=IP:" + hosts.outside().address());
@@ -31,7 +34,8 @@ final class OutsideCa {
         hosts.serveOutside(
                 "sh",
                 "-c",
-                "cd " + directory + " && PEBBLE_VA_NOSLEEP=1 exec pebble -config config.json -dnsserver 127.0.0.1:8053 >log 2>&1");
+                "cd " + directory
+                        + " && PEBBLE_VA_NOSLEEP=1 exec pebble -config config.json -dnsserver 127.0.0.1:8053 >log 2>&1");
         eventually("Pebble listens", () -> root().contains("BEGIN CERTIFICATE"));
     }
 
@@ -41,16 +45,19 @@ final class OutsideCa {
 
     /** Returns the options of {@code ingress enable}. */
     String options() {
-        return "--email ops@example.test --agree-terms --acme https://" + hosts.outside().address() + ":14000/dir --acme-ca "
-                + directory.resolve("cert.pem");
+        return "--email ops@example.test --agree-terms --acme https://"
+                + hosts.outside().address() + ":14000/dir --acme-ca " + directory.resolve("cert.pem");
     }
 
     String root() {
-        return run("curl -s --noproxy '*' --cacert cert.pem https://" + hosts.outside().address() + ":15000/roots/0 || true");
+        return run("curl -s --noproxy '*' --cacert cert.pem https://"
+                + hosts.outside().address() + ":15000/roots/0 || true");
     }
 
     long logged(String words) throws IOException {
-        return Files.readAllLines(directory.resolve("log")).stream().filter(line -> line.contains(words)).count();
+        return Files.readAllLines(directory.resolve("log")).stream()
+                .filter(line -> line.contains(words))
+                .count();
     }
 
     /** While its name server is paused, Pebble cannot finish a validation. */

@@ -82,10 +82,16 @@ public final class IngressCommand implements Callable<Integer>, Need.Declared {
         }
     }
 
-    @Option(names = "--rounds", paramLabel = "N", description = "Measure N times, after one warm-up round (default: 3).")
+    @Option(
+            names = "--rounds",
+            paramLabel = "N",
+            description = "Measure N times, after one warm-up round (default: 3).")
     private int rounds = 3;
 
-    @Option(names = "--seconds", paramLabel = "N", description = "Send requests for N seconds in each round (default: 10).")
+    @Option(
+            names = "--seconds",
+            paramLabel = "N",
+            description = "Send requests for N seconds in each round (default: 10).")
     private int seconds = 10;
 
     private BenchCluster cluster;
@@ -130,8 +136,8 @@ public final class IngressCommand implements Callable<Integer>, Need.Declared {
         ProcessBuilder caddy = new ProcessBuilder(host.wrap(List.of("caddy", "run", "--config", caddyfile())))
                 .redirectErrorStream(true)
                 .redirectOutput(Redirect.DISCARD);
-        Stream.of("XDG_CONFIG_HOME", "XDG_DATA_HOME")
-                .forEach(name -> caddy.environment().put(name, cluster.file("caddy").toString()));
+        Stream.of("XDG_CONFIG_HOME", "XDG_DATA_HOME").forEach(name -> caddy.environment()
+                .put(name, cluster.file("caddy").toString()));
         Process started = caddy.start();
         teardown.add(() -> External.kill(started));
         deployShop(extraName(0));
@@ -158,14 +164,15 @@ public final class IngressCommand implements Callable<Integer>, Need.Declared {
     private void deployShop(String extra) throws IOException {
         deploy(
                 "shop",
-                "runtime: container, ports: ['127.0.0.1:8080:80', '127.0.0.1:8081:81'], http: [{hosts: [" + KEEPING + ", "
-                        + extra + "]}, {hosts: [" + CLOSING + "], port: 81}]");
+                "runtime: container, ports: ['127.0.0.1:8080:80', '127.0.0.1:8081:81'], http: [{hosts: [" + KEEPING
+                        + ", " + extra + "]}, {hosts: [" + CLOSING + "], port: 81}]");
     }
 
     private void deploy(String name, String fields) throws IOException {
         TextNode script = new TextNode(NGINX.formatted(External.find("nginx").orElseThrow()));
         String vm = "{name: " + name + "-web, image: nginx, networks: [{type: cluster, name: " + name + "}], " + fields
-                + ", placement: {require: {host: " + cluster.node(BenchCluster.CLIENT_HOST).name() + "}}, command: [/bin/sh, -c, " + script
+                + ", placement: {require: {host: "
+                + cluster.node(BenchCluster.CLIENT_HOST).name() + "}}, command: [/bin/sh, -c, " + script
                 + "]}";
         cluster.deploy(name, List.of(vm));
     }
@@ -176,8 +183,8 @@ public final class IngressCommand implements Callable<Integer>, Need.Declared {
 
     /** Returns the page, or nothing if the request fails. */
     private String get(Proxy proxy, String name, String options) {
-        return run("curl -sf --noproxy '*' --cacert " + cluster.file("cert.pem") + " --connect-to ::" + host.address() + ":"
-                + proxy.port + " " + options + " https://" + name + " || true");
+        return run("curl -sf --noproxy '*' --cacert " + cluster.file("cert.pem") + " --connect-to ::" + host.address()
+                + ":" + proxy.port + " " + options + " https://" + name + " || true");
     }
 
     private void await(Proxy proxy, String name) {
@@ -187,8 +194,8 @@ public final class IngressCommand implements Callable<Integer>, Need.Declared {
 
     /** Returns the number of Stardust's failures. */
     private long measureRates(Report report) throws IOException, InterruptedException {
-        ReportTable table = new ReportTable(
-                "backend", "proxy", "requests a second", "range", "99th percentile, ms", "failures");
+        ReportTable table =
+                new ReportTable("backend", "proxy", "requests a second", "range", "99th percentile, ms", "failures");
         long failures = 0;
         for (String name : List.of(KEEPING, CLOSING)) {
             Map<Proxy, List<Wrk.Result>> results = new LinkedHashMap<>();
@@ -196,7 +203,8 @@ public final class IngressCommand implements Callable<Integer>, Need.Declared {
                 for (Proxy proxy : Proxy.values()) {
                     try (Wrk wrk = new Wrk(cluster, host, name, proxy.port)) {
                         TimeUnit.SECONDS.sleep(seconds);
-                        results.computeIfAbsent(proxy, none -> new ArrayList<>()).add(wrk.stop());
+                        results.computeIfAbsent(proxy, none -> new ArrayList<>())
+                                .add(wrk.stop());
                     }
                 }
             }
@@ -213,12 +221,16 @@ public final class IngressCommand implements Callable<Integer>, Need.Declared {
             });
             failures += failures(results.get(Proxy.STARDUST));
         }
-        report.add("Medians of HTTPS requests to nginx in a container, on " + Wrk.CONNECTIONS + " connections:").add(table);
+        report.add("Medians of HTTPS requests to nginx in a container, on " + Wrk.CONNECTIONS + " connections:")
+                .add(table);
         return failures;
     }
 
     private static List<Double> sorted(List<Wrk.Result> results, ToDoubleFunction<Wrk.Result> figure) {
-        return results.stream().map(figure::applyAsDouble).sorted(Comparator.naturalOrder()).toList();
+        return results.stream()
+                .map(figure::applyAsDouble)
+                .sorted(Comparator.naturalOrder())
+                .toList();
     }
 
     private static long failures(List<Wrk.Result> results) {
@@ -253,17 +265,23 @@ public final class IngressCommand implements Callable<Integer>, Need.Declared {
                 failures += proxy == Proxy.STARDUST ? result.failures() : 0;
             }
         }
-        report.add("While another name of the same service changes " + CHANGES + " times:").add(table);
+        report.add("While another name of the same service changes " + CHANGES + " times:")
+                .add(table);
         return failures;
     }
 
     private void measureWake(Report report) throws IOException {
         deploy("app", "http: {hosts: [app.example.test]}");
         await(Proxy.STARDUST, "app.example.test");
-        String link = cluster.run("deployment clone app pr --idle-timeout 10s").replaceFirst("(?s).*https://(\\S+).*", "$1");
+        String link =
+                cluster.run("deployment clone app pr --idle-timeout 10s").replaceFirst("(?s).*https://(\\S+).*", "$1");
         String name = link.substring(0, link.indexOf('/'));
         String key = "-H 'Stardust-Key: " + link.substring(link.indexOf('=') + 1) + "'";
-        String vm = cluster.run("ps -a -q").lines().filter(line -> line.startsWith("pr-")).findFirst().orElseThrow();
+        String vm = cluster.run("ps -a -q")
+                .lines()
+                .filter(line -> line.startsWith("pr-"))
+                .findFirst()
+                .orElseThrow();
         Timings timings = new Timings();
         for (int round = 0; round <= rounds; round++) {
             LocalCluster.await("the clone sleeps", BenchCluster.TIMEOUT_MS, () -> cluster.nodes()
@@ -278,7 +296,7 @@ public final class IngressCommand implements Callable<Integer>, Need.Declared {
                 }
             });
         }
-        report.add("A sleeping clone of nginx in a VM responds to curl after a median of " + timings.cell("wake") + " ms ("
-                + timings.spread("wake") + ").");
+        report.add("A sleeping clone of nginx in a VM responds to curl after a median of " + timings.cell("wake")
+                + " ms (" + timings.spread("wake") + ").");
     }
 }

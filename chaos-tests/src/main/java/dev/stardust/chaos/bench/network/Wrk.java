@@ -32,7 +32,8 @@ final class Wrk implements AutoCloseable {
     Wrk(BenchCluster cluster, Namespace host, String name, int port) throws IOException {
         output = cluster.file("wrk.out");
         String script = "mount --bind " + Files.writeString(cluster.file("hosts"), host.address() + " " + name + "\n")
-                + " /etc/hosts && exec wrk -t 1 -c " + CONNECTIONS + " -d " + BenchCluster.TIMEOUT_S + " --timeout 30 -s "
+                + " /etc/hosts && exec wrk -t 1 -c " + CONNECTIONS + " -d " + BenchCluster.TIMEOUT_S
+                + " --timeout 30 -s "
                 + Files.writeString(cluster.file("wrk.lua"), SUMMARY) + " https://" + name + ":" + port + "/";
         process = new ProcessBuilder(host.wrap(List.of("unshare", "--mount", "sh", "-c", script)))
                 .redirectErrorStream(true)

@@ -271,7 +271,8 @@ final class RouterRules {
         plan.proxyPorts().forEach(port -> ports.add(port.toString()));
         Set<String> hosts = plan.nodes().stream().map(HostAddress::host).collect(Collectors.toCollection(TreeSet::new));
         if (!ports.isEmpty() && !hosts.isEmpty()) {
-            String target = "ip daddr { " + String.join(", ", hosts) + " } th dport { " + String.join(", ", ports) + " } ";
+            String target =
+                    "ip daddr { " + String.join(", ", hosts) + " } th dport { " + String.join(", ", ports) + " } ";
             // A guest with swapped addresses ignores an ICMP error, which quotes its real address.
             rules.add("meta l4proto tcp " + target + "reject with tcp reset");
             rules.add("meta l4proto udp " + target + "reject with icmp type admin-prohibited");

@@ -312,7 +312,9 @@ class IngressProxyTest {
         Path files = directory.resolve("proxy");
         List<String> command = new ArrayList<>(PidFile.commandLine(Long.parseLong(pid())));
         int file = command.indexOf("-f") + 1;
-        command.set(file, Files.copy(Path.of(command.get(file)), files.resolve("old.cfg")).toString());
+        command.set(
+                file,
+                Files.copy(Path.of(command.get(file)), files.resolve("old.cfg")).toString());
         command.addAll(List.of("-sf", pid()));
         router.runner().run(command, "");
         String old = pid();
@@ -348,7 +350,9 @@ class IngressProxyTest {
     }
 
     private List<String> counts() throws IOException {
-        return proxy.counts().stream().map(counts -> counts.requests() + " " + counts.errors()).toList();
+        return proxy.counts().stream()
+                .map(counts -> counts.requests() + " " + counts.errors())
+                .toList();
     }
 
     @Test
