@@ -46,8 +46,8 @@ public final class IngressCommand implements Callable<Integer>, Need.Declared {
             cd /tmp; echo 'daemon off; master_process off; user root; pid /tmp/pid; events {}
               http { access_log off; keepalive_requests 1000000; client_body_temp_path /tmp; proxy_temp_path /tmp;
                 fastcgi_temp_path /tmp; uwsgi_temp_path /tmp; scgi_temp_path /tmp;
-                server { listen 80; return 200 hello; }
-                server { listen 81; keepalive_timeout 0; return 200 hello; } }' >nginx.conf
+                server { listen 80; location / { return 200 hello; } }
+                server { listen 81; keepalive_timeout 0; location / { return 200 hello; } } }' >nginx.conf
             exec %s -e stderr -c /tmp/nginx.conf""";
 
     /** Caddy reaches the same container through its published ports. */
