@@ -173,6 +173,63 @@ class RouteClaimsTest {
                 .serves("a.example", "/"));
     }
 
+    /** Returns the VMs and ports among which the routers choose those in service. */
+    private List<String> backends(String path) {
+        assertTrue(now().all(Kind.ROUTES).get("a.example").ports().containsKey(path));
+        return NetworkMember.all(now()).stream()
+                .flatMap(member -> member.settings().http().stream()
+                        .filter(route -> route.serves("a.example", path))
+                        .map(route -> member.vm() + ":" + route.port()))
+                .toList();
+    }
+
+    @Test
+    void aNewPathStaysWithTheShorterOneUntilItsServiceIsInService() {
+        deploy(plan(file("shop", WEB)));
+        write(Kind.SERVING.put("shop-web", true));
+        deploy(plan(file("shop", WEB, API)));
+        assertEquals(List.of("shop-api:81", "shop-web:80"), backends("/api"));
+        assertTrue(RouteClaims.repair(now()).isEmpty());
+
+        write(Kind.SERVING.put("shop-api", true));
+        assertEquals(List.of("shop-api:81"), backends("/api"));
+        repair();
+
+        write(Kind.SERVING.delete("shop-api"));
+        assertTrue(RouteClaims.repair(now()).isEmpty());
+        assertEquals(List.of("shop-api:81"), backends("/api"));
+    }
+
+    @Test
+    void aMovedRouteStaysWithItsFormerServiceUntilThatRestarts() {
+        deploy(plan(file("shop", WEB)));
+        write(Kind.SERVING.put("shop-web", true));
+        String moved = file("shop", "{name: web, memory: 32MiB}", API.replace("/api", "/"));
+        deploy(plan(moved));
+        assertEquals(List.of("shop-api:81", "shop-web:80"), backends("/"));
+
+        begin(plan(moved.replace("web, memory: 32MiB", "web, memory: 64MiB")));
+        assertEquals(List.of("shop-api:81"), backends("/"));
+    }
+
+    @Test
+    void aRouteThatMovesToAVmOfARollingUpdateStaysUntilThatVmHasRestarted() {
+        deploy(plan(rolling(file("shop", WEB, "{name: api, memory: 32MiB}"))));
+        write(Kind.SERVING.put("shop-web", true), Kind.SERVING.put("shop-api", true));
+        Rollout update = begin(plan(rolling(file(
+                "shop", "{name: web, memory: 32MiB}", API.replace("/api", "/").replace("32MiB", "64MiB")))));
+        assertEquals(List.of("shop-web:80"), backends("/"));
+
+        DeploymentPlan.Step api = update.steps().get(1);
+        step("shop", now -> update.applyEntry(now, api));
+        write(Kind.SERVING.delete("shop-api"));
+        step("shop", now -> update.confirm(now, api));
+        assertEquals(List.of("shop-api:81", "shop-web:80"), backends("/"));
+
+        write(Kind.SERVING.put("shop-api", true));
+        assertEquals(List.of("shop-api:81"), backends("/"));
+    }
+
     @Test
     void aNameBelongsToOneDeploymentUntilItIsReleased() {
         DeploymentPlan rival = plan(file("blog", API));

@@ -2,6 +2,7 @@ package dev.stardust.vm.state;
 
 import dev.stardust.vm.spec.SharedMount;
 import dev.stardust.vm.spec.network.ClusterInterface;
+import dev.stardust.vm.spec.network.HttpRoute;
 import dev.stardust.vm.spec.network.Subnet;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -12,6 +13,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Stream;
 
 /**
  * A VM on the cluster network, as the cluster state describes it.
@@ -54,7 +56,7 @@ public record NetworkMember(
         IN
     }
 
-    /** Returns all members, ordered by name. */
+    /** Returns all members, ordered by name. Their routes include those that they have as {@link FormerBackends}. */
     public static List<NetworkMember> all(ClusterState state) {
         List<NetworkMember> members = new ArrayList<>();
         Set<Integer> seen = new HashSet<>();
@@ -62,7 +64,13 @@ public record NetworkMember(
             // A cluster state that was merged from backups can assign an address twice.
             find(state, vm).filter(member -> seen.add(member.address)).ifPresent(members::add);
         }
+        FormerBackends.addTo(state, members);
         return members;
+    }
+
+    NetworkMember alsoServing(List<HttpRoute> routes) {
+        ClusterInterface more = settings.withHttp(Stream.concat(settings.http().stream(), routes.stream()).toList());
+        return new NetworkMember(vm, address, host, more, service, fileServers, fileServer, swap, cloned, deployment, inCopy, hostGatewayNames);
     }
 
     /** Returns the member of that name, if the VM exists and is on the cluster network. */

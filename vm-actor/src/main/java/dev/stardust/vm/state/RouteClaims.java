@@ -140,8 +140,7 @@ public final class RouteClaims {
         });
     }
 
-    /** Returns the host names of a VM's routes. */
-    static Stream<String> hostsOf(VmEntry vm) {
+    private static Stream<String> hostsOf(VmEntry vm) {
         return vm.ruled().http().stream()
                 .flatMap(route -> route.hosts().stream())
                 .distinct();
@@ -217,6 +216,7 @@ public final class RouteClaims {
     /** Never fails and never takes another deployment's name, because a rollback or a removal must go through. */
     private void update(ClusterState after, String deployment, Set<String> claimed) {
         WantedRoutes wanted = WantedRoutes.of(after, deployment, claimed);
+        FormerBackends former = new FormerBackends(state, after, deployment);
         claimed.stream()
                 .filter(host -> !wanted.paths().containsKey(host))
                 .forEach(host -> ops.add(Kind.ROUTES.delete(host)));
@@ -232,7 +232,7 @@ public final class RouteClaims {
                         .or(this::freePort)
                         .ifPresent(port -> ports.put(path, port));
             }
-            RouteEntry next = new RouteEntry(deployment, ports, wanted.preview());
+            RouteEntry next = new RouteEntry(deployment, ports, wanted.preview(), had == null ? Map.of() : former.of(host, had, ports.keySet()));
             if (!next.equals(had)) {
                 ops.add(Kind.ROUTES.put(host, next));
             }

@@ -13,15 +13,25 @@ import java.util.TreeMap;
  * @param ports the internal port of each path prefix, on which the routers balance the proxy's connections. It is unique
  *     in the cluster, stays while the prefix exists, and is reused late
  * @param preview null unless the name belongs to a clone
+ * @param formerBackends by path prefix, the service that keeps the requests until a VM with that route is in service
  */
 public record RouteEntry(
-        String deployment, Map<String, Integer> ports, @JsonInclude(JsonInclude.Include.NON_NULL) Preview preview) {
+        String deployment, Map<String, Integer> ports, @JsonInclude(JsonInclude.Include.NON_NULL) Preview preview, @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, Backend> formerBackends) {
     public static final int FIRST_PORT = 20_000;
     public static final int LAST_PORT = 29_999;
 
     public RouteEntry {
         ports = Collections.unmodifiableMap(new TreeMap<>(ports));
+        formerBackends = formerBackends == null ? Map.of() : Collections.unmodifiableMap(new TreeMap<>(formerBackends));
     }
+
+    /** Creates an entry without former backends. */
+    public RouteEntry(String deployment, Map<String, Integer> ports, Preview preview) {
+        this(deployment, ports, preview, Map.of());
+    }
+
+    /** A replica group of the deployment, and the port of its guests. */
+    public record Backend(String group, int port) {}
 
     /**
      * The settings of a clone's name.

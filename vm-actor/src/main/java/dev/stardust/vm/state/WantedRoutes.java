@@ -64,13 +64,28 @@ record WantedRoutes(Map<String, Set<String>> paths, RouteEntry.Preview preview) 
                 .filter(RolloutEntry::unfinished)
                 .isPresent()) {
             // The deploy has yet to write some entries, and may roll back to others.
-            claimed.forEach(host -> paths.putIfAbsent(host, Set.of()));
+            claimed.forEach(host -> paths.putIfAbsent(host, new TreeSet<>()));
             DeploymentStatus.stepKeys(state, deployment).stream()
-                    .flatMap(step -> state.find(Kind.ROLLOUT_STEPS, step).map(RolloutEntry.Step::other).stream())
-                    .flatMap(RouteClaims::hostsOf)
-                    .forEach(host -> paths.putIfAbsent(host, Set.of()));
+                    .flatMap(step -> state.find(Kind.ROLLOUT_STEPS, step).stream())
+                    .filter(step -> step.other() != null)
+                    .forEach(step -> reserve(state, step, paths));
         }
         return new WantedRoutes(paths, preview);
+    }
+
+    /** An existing path stays if it moves to a VM that the deploy has yet to restart. */
+    private static void reserve(ClusterState state, RolloutEntry.Step step, Map<String, Set<String>> paths) {
+        for (HttpRoute route : step.other().ruled().http()) {
+            for (String host : route.hosts()) {
+                Set<String> ofHost = paths.computeIfAbsent(host, none -> new TreeSet<>());
+                if (step.stage() == RolloutEntry.Stage.WAITING
+                        && state.find(Kind.ROUTES, host)
+                                .filter(had -> had.ports().containsKey(route.path()))
+                                .isPresent()) {
+                    ofHost.add(route.path());
+                }
+            }
+        }
     }
 
     /** A VM that was scaled away or pruned keeps its entry, which must not keep a route that the file has dropped. */
