@@ -92,8 +92,14 @@ class RoutesTest {
             assertTrue(deploy(ann, "site", SITE).ok().out().contains("https://site.test/"));
             assertTrue(type(ann, "deployment clone site site-none").ok().err().contains("site-none has no URL"));
             assertEquals(Set.of("site.test"), names());
-            type(admin, "deployment rm --force site-none").ok();
             type(admin, "ingress enable --internal --previews pr.test").ok();
+            deploy(admin, "site-none", SITE).ok();
+            String late = type(admin, "deployment urls site-none -q").ok().out();
+            assertTrue(late.startsWith("https://web-site-none.pr.test/?stardust-key="), late);
+            type(admin, "deployment rollback site-none").ok();
+            deploy(admin, "site-none", SITE).ok();
+            assertEquals(late, type(admin, "deployment urls site-none -q").ok().out());
+            type(admin, "deployment rm --force site-none").ok();
 
             changePathsUnderLoad(ann);
             String snapshot = changeNames(ann);

@@ -21,7 +21,7 @@ import java.util.stream.Stream;
  * @param ports the host port for each host port in the file
  * @param exposed the ports in the file that the user has mapped; the others listen only on loopback
  * @param restored the state of a copy that was restored from a backup; null for a clone
- * @param previews null for a restored copy, and for a clone that was created without a previews domain
+ * @param previews null for a restored copy, and for a clone that has not been created or deployed with a previews domain
  */
 public record CloneSettings(
         List<String> originals,
@@ -76,6 +76,10 @@ public record CloneSettings(
     /** Returns whether the deployment is kept away from the original, the outside and its scheduled jobs. */
     public boolean confines() {
         return restored != Restored.UNCONFINED;
+    }
+
+    public CloneSettings withPreviews(Previews others) {
+        return new CloneSettings(originals, egress, ports, exposed, restored, others);
     }
 
     /** Returns the settings of a restored copy without its confinement. */

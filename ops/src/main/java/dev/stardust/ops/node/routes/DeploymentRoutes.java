@@ -38,19 +38,19 @@ record DeploymentRoutes(
                         call -> deployments.validate(name(call), scaled(call), overrides(call), call.caller()))
                 .on(
                         Deployments.PLAN,
-                        call -> !call.all("only").isEmpty()
+                        call -> revision(call).thenCompose(revision -> !call.all("only").isEmpty()
                                 ? deployments.planOnly(
-                                        call.body(), revision(call), Set.copyOf(call.all("only")), call.caller())
+                                        call.body(), revision, Set.copyOf(call.all("only")), call.caller())
                                 : deployments.plan(
-                                        name(call), scaled(call).text(), revision(call), false, call.caller()))
+                                        name(call), scaled(call).text(), revision, false, call.caller())))
                 .on(
                         Deployments.KEEP_PLAN,
-                        call -> deployments.plan(name(call), scaled(call).text(), revision(call), true, call.caller()))
+                        call -> revision(call).thenCompose(revision -> deployments.plan(name(call), scaled(call).text(), revision, true, call.caller())))
                 .on(
                         Deployments.APPLY,
                         call -> waiting(
                                 call, deployments.apply(call.word("plan"), RequestAudit.caller(call), call.job())))
-                .on(Deployments.DEPLOY, this::deploy)
+                .on(Deployments.DEPLOY, call -> revision(call).thenCompose(revision -> deploy(call, revision)))
                 .on(Vms.RUN, call -> starter.run(call.body(), null, call.job()));
         routes.on(Deployments.LIST, call -> views.list())
                 .on(Deployments.GET, call -> views.get(call.word("deployment")))
@@ -92,10 +92,9 @@ record DeploymentRoutes(
                                 call.word("deployment"), call.is("force"), call.is("volumes"), call.caller()));
     }
 
-    private CompletionStage<Deployments.Plan> deploy(Call<String> call) {
+    private CompletionStage<Deployments.Plan> deploy(Call<String> call, Revision revision) {
         Set<String> only = Set.copyOf(call.all("only"));
         String by = RequestAudit.caller(call);
-        Revision revision = revision(call);
         return waiting(
                         call,
                         only.isEmpty()
@@ -108,7 +107,7 @@ record DeploymentRoutes(
         return call.is("healthy") ? deployed.thenCompose(starter.checks()::awaitHealthy) : deployed;
     }
 
-    private Revision revision(Call<String> file) {
+    private CompletionStage<Revision> revision(Call<String> file) {
         if (file.is("unconfined") && !file.all("only").isEmpty()) {
             throw new ClusterException(ErrorCode.USAGE, "--unconfined applies to the whole deployment: omit --only");
         }
@@ -124,7 +123,7 @@ record DeploymentRoutes(
                         new HashSet<>(file.all("fresh-disk")))
                 .overriding(overrides(file))
                 .madeBy(RequestAudit.caller(file));
-        return deployments.completed(given, scaled.text(), file.is("unconfined"), file.caller());
+        return previewKeys.addedTo(deployments.completed(given, scaled.text(), file.is("unconfined"), file.caller()), scaled.text());
     }
 
     /** Returns the request's file with the counts of {@code ?scale=}. */

@@ -111,12 +111,8 @@ public final class CloneOverrides {
                 .parsed()
                 .filter(plain ->
                         plain.vms().stream().anyMatch(vm -> !vm.rules().http().isEmpty()))
-                .map(routed -> file.overrides().name()
-                        + (settings.previews() == null
-                                ? " has no URL: the ingress had no previews domain when it was cloned. " + SET_PREVIEWS
-                                        + ". Then clone again"
-                                : " has no URL: the ingress has no previews domain. " + SET_PREVIEWS
-                                        + ". Then deploy again"));
+                .map(routed -> file.overrides().name() + " has no URL: the ingress has no previews domain. "
+                        + SET_PREVIEWS + ". Then deploy to the clone");
     }
 
     /** Adds {@link #confinementOf} or {@link #whyNoUrl} to the result of a deploy. */
@@ -165,19 +161,28 @@ public final class CloneOverrides {
         }
         Set<Integer> exposed = new TreeSet<>(had.exposed());
         exposed.addAll(chosen.keySet());
-        CloneSettings.Previews previews = had.previews();
-        if (previews != null) {
-            // An entry that is scaled to 0 needs its name when it is scaled up.
-            DeploymentSpec unscaled = file.counts().containsValue(0)
-                    ? SpecParser.parse(file.file(), text, Map.of(), new DeployOverrides(null, null, network))
-                    : plain;
-            previews = previews.withNames(PreviewNames.of(state, unscaled, name, previews.names()));
+        CloneSettings settings = new CloneSettings(had.originals(), had.egress(), ports, exposed, had.restored());
+        return withPreviews(state, file, text, new DeployOverrides(name, null, network, settings), had.previews());
+    }
+
+    /** Returns the options of a clone with these previews, which get a name for each name in the file. They may be null. */
+    static DeployOverrides withPreviews(
+            ClusterState state, Revision file, String text, DeployOverrides clone, CloneSettings.Previews previews) {
+        if (previews == null) {
+            return clone;
         }
+        // An entry that is scaled to 0 needs its name when it is scaled up.
+        Map<String, Integer> counts = new TreeMap<>(file.counts());
+        counts.replaceAll((entry, count) -> Math.max(count, 1));
+        DeploymentSpec plain =
+                SpecParser.parse(file.file(), text, counts, new DeployOverrides(null, null, clone.network()));
+        Map<String, String> names = PreviewNames.of(state, plain, clone.name(), previews.names());
         return new DeployOverrides(
-                name,
-                null,
-                network,
-                new CloneSettings(had.originals(), had.egress(), ports, exposed, had.restored(), previews));
+                clone.name(), clone.ports(), clone.network(), clone.cloned().withPreviews(previews.withNames(names)));
+    }
+
+    static Optional<CloneSettings.Previews> previewsOf(Revision file) {
+        return Optional.ofNullable(file).map(some -> some.overridesOrNone().cloned()).map(CloneSettings::previews);
     }
 
     /** The search starts at a port that depends on the name, so that concurrent clones differ, and a plan shows what its deploy does. */

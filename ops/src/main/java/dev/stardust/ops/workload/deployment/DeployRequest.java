@@ -67,6 +67,11 @@ record DeployRequest(
                 .overriding(overrides)
                 .withLog(given.log())
                 .withImages(last == null ? null : last.images());
+        if (CloneOverrides.previewsOf(next).isPresent()) {
+            // The entries that stay may have host names that the given file lacks.
+            next = next.overriding(CloneOverrides.withPreviews(
+                    state, next, merged.text(), overrides, CloneOverrides.previewsOf(last).orElse(overrides.cloned().previews())));
+        }
         DeploymentSpec spec = SpecParser.parse(next.file(), merged.text(), counts, next.overridesOrNone());
         Set<String> groups = groupsOf(spec, merged.taken());
         return new DeployRequest(spec, next, null, groups, groups, Resolved::forSomeEntries);

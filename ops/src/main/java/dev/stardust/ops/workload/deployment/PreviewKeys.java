@@ -10,9 +10,11 @@ import dev.stardust.ops.api.rights.SpecRights;
 import dev.stardust.ops.resource.Deployments.Route;
 import dev.stardust.vm.spec.CloneSettings;
 import dev.stardust.vm.spec.CloneSettings.Previews;
+import dev.stardust.vm.spec.DeployOverrides;
 import dev.stardust.vm.state.CloneEntry;
 import dev.stardust.vm.state.IngressEntry;
 import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.Revision;
 import dev.stardust.vm.state.StateCache;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
@@ -51,6 +53,23 @@ public record PreviewKeys(Supplier<StateCache> stateCache, Supplier<KeyWrapper> 
             return executor.submit(() -> new Previews(
                     Map.of(), wrapper.wrap(key.getBytes(StandardCharsets.US_ASCII), context(clone)), Sha256.of(key)));
         });
+    }
+
+    /** Returns the revision of a deploy. A clone that is older than the previews domain gets its key and its names now. */
+    public CompletionStage<Revision> addedTo(Revision file, String text) {
+        DeployOverrides options = file.overridesOrNone();
+        CloneSettings settings = options.cloned();
+        if (settings == null || settings.restored() != null || settings.previews() != null) {
+            return CompletableFuture.completedStage(file);
+        }
+        return stateCache.get().current().thenCompose(state ->
+                // A rollback may have restored a revision from before the key.
+                Revision.all(state, options.name()).descendingMap().values().stream()
+                .flatMap(earlier -> CloneOverrides.previewsOf(earlier).stream())
+                .findFirst()
+                .map(CompletableFuture::completedStage)
+                .orElseGet(() -> create(options.name(), false))
+                .thenApply(previews -> file.overriding(CloneOverrides.withPreviews(state, file, text, options, previews))));
     }
 
     /** Returns a deployment's routes, with the key if it is a private clone. */

@@ -3,13 +3,18 @@ package dev.stardust.ops.workload.deployment;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.stardust.cluster.kv.Op;
+import dev.stardust.vm.spec.CloneSettings;
+import dev.stardust.vm.spec.DeployOverrides;
 import dev.stardust.vm.spec.DeploymentSpec;
+import dev.stardust.vm.spec.network.HttpRoute;
 import dev.stardust.vm.state.ClusterState;
 import dev.stardust.vm.state.IngressEntry;
 import dev.stardust.vm.state.Kind;
+import dev.stardust.vm.state.Revision;
 import dev.stardust.vm.state.RouteEntry;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.junit.jupiter.api.Test;
 
 class PreviewNamesTest {
@@ -53,6 +58,30 @@ class PreviewNamesTest {
         assertEquals(both("web-pr.example"), names("pr", had, API, WEB));
         state = ClusterState.EMPTY;
         assertEquals(Map.of(), names("pr", had, API, WEB));
+    }
+
+    private Revision deployedToClone(String... vms) {
+        String text = "{name: shop, prefix: true, network: n, vms: [" + String.join(", ", vms) + "]}";
+        Revision file = Revision.of("f.yaml", text, Map.of(), "", false, Set.of());
+        CloneSettings settings = new CloneSettings(List.of("shop"), false, Map.of(), Set.of(), null);
+        return file.overriding(CloneOverrides.withPreviews(
+                state, file, text, new DeployOverrides("pr", null, null, settings), new CloneSettings.Previews(Map.of(), "k", "d")));
+    }
+
+    @Test
+    void aDeployOfSomeEntriesKeepsTheNamesOfTheOthers() {
+        String api = "{name: api, http: {hosts: [b.example]}}";
+        state = state.with(List.of(Kind.REVISIONS.put(Revision.name("pr", 1), deployedToClone(WEB))));
+        Revision given = deployedToClone(WEB.replace("a.example", "c.example"), api);
+
+        DeployRequest request = DeployRequest.only(state, given.parsed().orElseThrow(), given.text(), given, Set.of("api"));
+
+        assertEquals(
+                List.of("web-pr.pr.example/", "web-pr.pr.example/", "api-pr.pr.example/"),
+                request.spec().vms().stream()
+                        .flatMap(vm -> vm.rules().http().stream())
+                        .flatMap(HttpRoute::addresses)
+                        .toList());
     }
 
     @Test
