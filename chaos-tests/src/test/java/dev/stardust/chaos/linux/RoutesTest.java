@@ -38,6 +38,16 @@ class RoutesTest {
                 mem_limit: 32m
                 x-stardust: {http: [%s]}
             """;
+    private static final String SLOW_SERVICE =
+            """
+              api:
+                image: box
+                command: [sh, -c, 'busybox sleep 2; mkdir -p /tmp/api; echo api >/tmp/api/index.html; busybox httpd -p 8001 -h /tmp; touch /tmp/up; exec busybox sleep 999']
+                healthcheck: {test: [CMD, busybox, cat, /tmp/up], interval: 1s, start_period: 5m}
+                stop_grace_period: 0s
+                mem_limit: 32m
+                x-stardust: {http: {hosts: [site.test], path: /api, port: 8001}}
+            """;
     private static final String SITE = "{hosts: [site.test], port: 8000}";
     private static final Pattern PREVIEW =
             Pattern.compile("https://web-site-pr\\.pr\\.test/\\?stardust-key=(\\w{32})\\n");
@@ -130,10 +140,16 @@ class RoutesTest {
                         .ok();
                 deploy(ann, "site", SITE).ok();
             }
+            Path file = Files.writeString(directory.resolve("compose.yaml"), COMPOSE.formatted(SITE) + SLOW_SERVICE);
+            type(ann, "deploy " + file).ok();
+            eventually(() -> assertEquals("api\n", curl("https://site.test/api/", "A: b")));
         } finally {
             done.set(true);
         }
-        assertEquals(Set.of("https://site.test"), load.get());
+        Set<String> responses = load.get();
+        responses.remove("api");
+        assertEquals(Set.of("https://site.test"), responses);
+        type(ann, "rm --force site-api").ok();
     }
 
     /** Returns a snapshot in which the deployment has the name bank.test. */

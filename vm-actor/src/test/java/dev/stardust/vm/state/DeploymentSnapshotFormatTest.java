@@ -65,6 +65,10 @@ final class DeploymentSnapshotFormatTest {
                         "c", Map.of("/", 20_000), new RouteEntry.Preview("ab", Map.of("a.example", "b.example"))));
         assertGolden(
                 """
+                {"deployment":"c","ports":{"/":20000},"formerBackends":{"/":{"group":"c-web","port":80}}}""",
+                new RouteEntry("c", Map.of("/", 20_000), null, Map.of("/", new RouteEntry.Backend("c-web", 80))));
+        assertGolden(
+                """
                 {"hosts":["a.example"],"path":"/api","port":80}""",
                 new HttpRoute(List.of("a.example"), "/api", 80));
         assertGolden("{\"everyS\":60,\"keep\":3,\"memory\":true}", new SnapshotSchedule(60, 3, true));
