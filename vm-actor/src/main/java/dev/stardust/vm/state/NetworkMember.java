@@ -69,8 +69,21 @@ public record NetworkMember(
     }
 
     NetworkMember alsoServing(List<HttpRoute> routes) {
-        ClusterInterface more = settings.withHttp(Stream.concat(settings.http().stream(), routes.stream()).toList());
-        return new NetworkMember(vm, address, host, more, service, fileServers, fileServer, swap, cloned, deployment, inCopy, hostGatewayNames);
+        ClusterInterface more = settings.withHttp(
+                Stream.concat(settings.http().stream(), routes.stream()).toList());
+        return new NetworkMember(
+                vm,
+                address,
+                host,
+                more,
+                service,
+                fileServers,
+                fileServer,
+                swap,
+                cloned,
+                deployment,
+                inCopy,
+                hostGatewayNames);
     }
 
     /** Returns the member of that name, if the VM exists and is on the cluster network. */

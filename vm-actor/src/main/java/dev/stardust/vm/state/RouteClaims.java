@@ -232,7 +232,8 @@ public final class RouteClaims {
                         .or(this::freePort)
                         .ifPresent(port -> ports.put(path, port));
             }
-            RouteEntry next = new RouteEntry(deployment, ports, wanted.preview(), had == null ? Map.of() : former.of(host, had, ports.keySet()));
+            RouteEntry next = new RouteEntry(
+                    deployment, ports, wanted.preview(), had == null ? Map.of() : former.of(host, had, ports.keySet()));
             if (!next.equals(had)) {
                 ops.add(Kind.ROUTES.put(host, next));
             }

@@ -16,7 +16,10 @@ import java.util.TreeMap;
  * @param formerBackends by path prefix, the service that keeps the requests until a VM with that route is in service
  */
 public record RouteEntry(
-        String deployment, Map<String, Integer> ports, @JsonInclude(JsonInclude.Include.NON_NULL) Preview preview, @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, Backend> formerBackends) {
+        String deployment,
+        Map<String, Integer> ports,
+        @JsonInclude(JsonInclude.Include.NON_NULL) Preview preview,
+        @JsonInclude(JsonInclude.Include.NON_EMPTY) Map<String, Backend> formerBackends) {
     public static final int FIRST_PORT = 20_000;
     public static final int LAST_PORT = 29_999;
 

@@ -36,16 +36,14 @@ record DeploymentRoutes(
         routes.on(
                         Deployments.VALIDATE,
                         call -> deployments.validate(name(call), scaled(call), overrides(call), call.caller()))
-                .on(
-                        Deployments.PLAN,
-                        call -> revision(call).thenCompose(revision -> !call.all("only").isEmpty()
+                .on(Deployments.PLAN, call -> revision(call)
+                        .thenCompose(revision -> !call.all("only").isEmpty()
                                 ? deployments.planOnly(
                                         call.body(), revision, Set.copyOf(call.all("only")), call.caller())
-                                : deployments.plan(
-                                        name(call), scaled(call).text(), revision, false, call.caller())))
-                .on(
-                        Deployments.KEEP_PLAN,
-                        call -> revision(call).thenCompose(revision -> deployments.plan(name(call), scaled(call).text(), revision, true, call.caller())))
+                                : deployments.plan(name(call), scaled(call).text(), revision, false, call.caller())))
+                .on(Deployments.KEEP_PLAN, call -> revision(call)
+                        .thenCompose(revision ->
+                                deployments.plan(name(call), scaled(call).text(), revision, true, call.caller())))
                 .on(
                         Deployments.APPLY,
                         call -> waiting(
@@ -123,7 +121,8 @@ record DeploymentRoutes(
                         new HashSet<>(file.all("fresh-disk")))
                 .overriding(overrides(file))
                 .madeBy(RequestAudit.caller(file));
-        return previewKeys.addedTo(deployments.completed(given, scaled.text(), file.is("unconfined"), file.caller()), scaled.text());
+        return previewKeys.addedTo(
+                deployments.completed(given, scaled.text(), file.is("unconfined"), file.caller()), scaled.text());
     }
 
     /** Returns the request's file with the counts of {@code ?scale=}. */

@@ -182,7 +182,9 @@ public final class CloneOverrides {
     }
 
     static Optional<CloneSettings.Previews> previewsOf(Revision file) {
-        return Optional.ofNullable(file).map(some -> some.overridesOrNone().cloned()).map(CloneSettings::previews);
+        return Optional.ofNullable(file)
+                .map(some -> some.overridesOrNone().cloned())
+                .map(CloneSettings::previews);
     }
 
     /** The search starts at a port that depends on the name, so that concurrent clones differ, and a plan shows what its deploy does. */

@@ -70,7 +70,11 @@ record DeployRequest(
         if (CloneOverrides.previewsOf(next).isPresent()) {
             // The entries that stay may have host names that the given file lacks.
             next = next.overriding(CloneOverrides.withPreviews(
-                    state, next, merged.text(), overrides, CloneOverrides.previewsOf(last).orElse(overrides.cloned().previews())));
+                    state,
+                    next,
+                    merged.text(),
+                    overrides,
+                    CloneOverrides.previewsOf(last).orElse(overrides.cloned().previews())));
         }
         DeploymentSpec spec = SpecParser.parse(next.file(), merged.text(), counts, next.overridesOrNone());
         Set<String> groups = groupsOf(spec, merged.taken());

@@ -62,14 +62,18 @@ public record PreviewKeys(Supplier<StateCache> stateCache, Supplier<KeyWrapper> 
         if (settings == null || settings.restored() != null || settings.previews() != null) {
             return CompletableFuture.completedStage(file);
         }
-        return stateCache.get().current().thenCompose(state ->
-                // A rollback may have restored a revision from before the key.
-                Revision.all(state, options.name()).descendingMap().values().stream()
-                .flatMap(earlier -> CloneOverrides.previewsOf(earlier).stream())
-                .findFirst()
-                .map(CompletableFuture::completedStage)
-                .orElseGet(() -> create(options.name(), false))
-                .thenApply(previews -> file.overriding(CloneOverrides.withPreviews(state, file, text, options, previews))));
+        return stateCache
+                .get()
+                .current()
+                .thenCompose(state ->
+                        // A rollback may have restored a revision from before the key.
+                        Revision.all(state, options.name()).descendingMap().values().stream()
+                                .flatMap(earlier -> CloneOverrides.previewsOf(earlier).stream())
+                                .findFirst()
+                                .map(CompletableFuture::completedStage)
+                                .orElseGet(() -> create(options.name(), false))
+                                .thenApply(previews -> file.overriding(
+                                        CloneOverrides.withPreviews(state, file, text, options, previews))));
     }
 
     /** Returns a deployment's routes, with the key if it is a private clone. */

@@ -65,7 +65,11 @@ class PreviewNamesTest {
         Revision file = Revision.of("f.yaml", text, Map.of(), "", false, Set.of());
         CloneSettings settings = new CloneSettings(List.of("shop"), false, Map.of(), Set.of(), null);
         return file.overriding(CloneOverrides.withPreviews(
-                state, file, text, new DeployOverrides("pr", null, null, settings), new CloneSettings.Previews(Map.of(), "k", "d")));
+                state,
+                file,
+                text,
+                new DeployOverrides("pr", null, null, settings),
+                new CloneSettings.Previews(Map.of(), "k", "d")));
     }
 
     @Test
@@ -74,7 +78,8 @@ class PreviewNamesTest {
         state = state.with(List.of(Kind.REVISIONS.put(Revision.name("pr", 1), deployedToClone(WEB))));
         Revision given = deployedToClone(WEB.replace("a.example", "c.example"), api);
 
-        DeployRequest request = DeployRequest.only(state, given.parsed().orElseThrow(), given.text(), given, Set.of("api"));
+        DeployRequest request =
+                DeployRequest.only(state, given.parsed().orElseThrow(), given.text(), given, Set.of("api"));
 
         assertEquals(
                 List.of("web-pr.pr.example/", "web-pr.pr.example/", "api-pr.pr.example/"),
