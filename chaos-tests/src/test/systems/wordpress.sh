@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# wordpress.sh DIRECTORY: builds DIRECTORY/layer.tar, with Debian's WordPress, PHP, MariaDB and Caddy. Needs root.
+# wordpress.sh DIRECTORY: builds DIRECTORY/layer.tar, with Debian's WordPress, PHP and MariaDB. Needs root.
 set -euo pipefail
 here=$(dirname "$(realpath "$0")")
 mkdir "$1"
 cd "$1"
 
-"$here/debian-root.sh" "php-cli php-mysql php-getid3 mariadb-server-core" "wordpress caddy"
+"$here/debian-root.sh" "php-cli php-mysql php-getid3 mariadb-server-core" wordpress
 mkdir -p root/var/lib/mysql
 ln -srf root/usr/bin/php[0-9]*.[0-9] root/usr/bin/php
 printf '%s\n' 'root:x:0:0::/root:/bin/sh' 'www-data:x:33:33::/tmp:/bin/sh' >root/etc/passwd

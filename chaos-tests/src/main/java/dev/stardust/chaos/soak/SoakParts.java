@@ -33,7 +33,7 @@ final class SoakParts {
             new TestGroup("operations", "chaos\\.(CpuRebalance|LongMigration|OperationPairs|Upkeep.*)Test"),
             linux("systems", "Systems|KernelChange"),
             linux("compose-shop", "ComposeShop"),
-            linux("applications", "WordPress|CaddyRecipe|DockerLikeness|OrdinaryServers|Dashboard.*"),
+            linux("applications", "WordPress|DockerLikeness|OrdinaryServers|Dashboard.*"),
             linux("deployments", "Compose|Deployment.*|ClusterNetwork|NetworkGuests"),
             linux("commands", "Container.*|MoveAnything|Everyday.*|Launcher|Readme|PortableApi"),
             linux("memory", "PortableMemory.*|MemoryFault|.*Persistent.*|SaveDevice|SecureBoot"),

@@ -15,7 +15,7 @@ final class DebianServers {
 
     private DebianServers() {}
 
-    /** Loads the image wordpress, with WordPress, PHP, MariaDB and Caddy. */
+    /** Loads the image wordpress, with WordPress, PHP and MariaDB. */
     static void load(Cli cli, Path directory) throws Exception {
         load(cli, directory, "wordpress");
     }
