@@ -103,8 +103,13 @@ final class AcmeAccount {
         return order.create().getLocation().toString();
     }
 
-    /** Takes the next step of an order, which an earlier leader may have begun. */
-    Progress advance(String url, KeyPair certificateKey) throws AcmeException, IOException {
+    /**
+     * Takes the next step of an order, which an earlier leader may have started.
+     *
+     * @param triggered whether the challenge was triggered. Let's Encrypt shows it as pending during the validation. It
+     *     refuses a second trigger, or validates again and counts each failure against its limit
+     */
+    Progress advance(String url, KeyPair certificateKey, boolean triggered) throws AcmeException, IOException {
         Order order = login().bindOrder(URI.create(url).toURL());
         Optional<Instant> poll;
         try {
@@ -118,8 +123,10 @@ final class AcmeAccount {
         }
         switch (order.getStatus()) {
             case PENDING -> {
-                for (Authorization authorization : order.getAuthorizations()) {
-                    trigger(authorization);
+                if (!triggered) {
+                    for (Authorization authorization : order.getAuthorizations()) {
+                        trigger(authorization);
+                    }
                 }
             }
             case READY -> order.execute(certificateKey);

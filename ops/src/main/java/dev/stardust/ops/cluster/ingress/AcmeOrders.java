@@ -33,15 +33,25 @@ final class AcmeOrders {
     /** For a rate limit without a time, and for renewal information that is unavailable. */
     private static final long DEFAULT_PAUSE_MS = Duration.ofHours(1).toMillis();
 
-    private static final int MAX_MESSAGE_CHARS = 600;
+    /** Let's Encrypt's message about a paused account ends with a long link. */
+    private static final int MAX_MESSAGE_CHARS = 1_000;
+
     private static final int MAX_URL_CHARS = 2_000;
 
     private final CertificateKeys keys;
     private final Proxies proxies;
     private final Function<String, Optional<String>> ipv6Address;
 
-    /** The time of the next request for each order that the server has asked to poll slowly. */
-    private final Map<String, Long> pollMs = new HashMap<>();
+    /**
+     * An order that this process has advanced without an error.
+     *
+     * @param sinceMs the start of the timeout, which excludes an outage of the CA or of the cluster
+     * @param nextMs the time before which the server wants no further request
+     */
+    private record Polling(long sinceMs, long nextMs) {}
+
+    /** By the order's URL. */
+    private final Map<String, Polling> polled = new HashMap<>();
 
     private AcmeAccount account;
 
@@ -101,18 +111,21 @@ final class AcmeOrders {
 
     private Optional<Outcome> advance(CertificatePlan plan, String name) throws AcmeException, IOException {
         RenewalEntry.Order order = plan.renewalOf(name).order();
-        pollMs.values().removeIf(at -> at <= plan.nowMs());
-        if (pollMs.containsKey(order.url())) {
+        Polling polling = polled.get(order.url());
+        if (polling != null && polling.nextMs() > plan.nowMs()) {
             return Optional.empty();
         }
+        polled.remove(order.url());
+        polled.values().removeIf(abandoned -> abandoned.nextMs() < plan.nowMs() - ORDER_TIMEOUT_MS);
         KeyPair key = Pem.pair(keys.decrypt(Kind.RENEWALS.key(name), order.key()));
-        AcmeAccount.Progress progress = account.advance(order.url(), key);
+        AcmeAccount.Progress progress = account.advance(order.url(), key, polling != null);
         List<X509Certificate> chain = progress.chain();
         if (chain == null) {
-            if (hasTimedOut(order, plan)) {
+            long sinceMs = polling == null ? plan.nowMs() : polling.sinceMs();
+            if (plan.nowMs() - sinceMs > ORDER_TIMEOUT_MS) {
                 throw new AcmeAccount.OrderFailedException("the CA has not completed the order within an hour");
             }
-            pollMs.put(order.url(), Math.min(progress.pollMs(), plan.nowMs() + MAX_POLL_PAUSE_MS));
+            polled.put(order.url(), new Polling(sinceMs, Math.max(plan.nowMs(), Math.min(progress.pollMs(), plan.nowMs() + MAX_POLL_PAUSE_MS))));
             return Optional.empty();
         }
         KeyedChain issued = new KeyedChain(chain, key.getPrivate());
@@ -124,10 +137,6 @@ final class AcmeOrders {
         }
         return Optional.of(
                 Outcome.issued(issued.entry(name, CertificateEntry.Source.ACME, order.issuer(), keys), plan.nowMs()));
-    }
-
-    private static boolean hasTimedOut(RenewalEntry.Order order, CertificatePlan plan) {
-        return plan.nowMs() - order.createdMs() > ORDER_TIMEOUT_MS;
     }
 
     private static X509Certificate leafOf(CertificatePlan plan, String name) throws IOException {
@@ -148,7 +157,7 @@ final class AcmeOrders {
     private Outcome failed(CertificatePlan plan, String name, Exception e) {
         RenewalEntry renewal = plan.renewalOf(name);
         boolean orderFailed = e instanceof AcmeAccount.OrderFailedException;
-        if (orderFailed || (renewal.order() != null && hasTimedOut(renewal.order(), plan))) {
+        if (orderFailed || (renewal.order() != null && plan.nowMs() - renewal.order().createdMs() > ORDER_TIMEOUT_MS)) {
             renewal = renewal.withOrder(null);
         }
         long demandedMs = cause(e, AcmeRateLimitedException.class)

@@ -158,6 +158,30 @@ class AcmeOrdersTest {
     }
 
     @Test
+    void aChallengeThatStaysPendingIsTriggeredOnce() {
+        execute("ORDER");
+        json("order", "{'status': 'pending', 'authorizations': ['@/authz']}");
+        String challenge = "{'type': 'http-01', 'url': '@/challenge', 'status': 'pending'}";
+        json("authz", "{'status': 'pending', 'challenges': [" + challenge + "]}");
+        json("challenge", challenge);
+        assertNull(execute("CONTINUE_ORDER").failure());
+        assertEquals("{}", payloads.remove("challenge"));
+        cluster.nowMs += MINUTE;
+        assertNull(execute("CONTINUE_ORDER").failure());
+        assertNull(payloads.get("challenge"));
+    }
+
+    @Test
+    void anOrderThatIsFinalizedAfterALongOutageIsKept() {
+        RenewalEntry.Order order = execute("ORDER").order();
+        cluster.nowMs += DAY;
+        json("order", "{'status': 'ready', 'finalize': '@/end', 'identifiers': [{'type': 'dns', 'value': 'shop.test'}]}");
+        json("end", "{}");
+        assertEquals(order, execute("CONTINUE_ORDER").order());
+        assertTrue(payloads.get("end").contains("csr"));
+    }
+
+    @Test
     void aFailedValidationNamesTheCauseAndTheAaaaRecord() {
         execute("ORDER");
         json("order", "{'status': 'invalid', 'authorizations': ['@/authz']}");
