@@ -66,7 +66,9 @@ class JvmCertificatesTest extends OnThreeHosts {
                 return response;
             }
         });
-        S3Server.authorize(user.at().data());
+        for (LocalCluster.Member host : cluster.members()) {
+            S3Server.authorize(host.data());
+        }
     }
 
     @AfterAll
@@ -241,6 +243,7 @@ class JvmCertificatesTest extends OnThreeHosts {
 
         Cli ann = tokenOf("ann");
         assertEquals("ann.test\n", ann.run("ingress", "ls", "-q").ok().out());
+        eventually(() -> assertTrue(ann.run("events").ok().out().contains("ann.test: got a certificate")));
         assertEquals(client.ingressCa(), ann.run("ingress", "ca").ok().out());
         for (String change : List.of("enable --internal", "disable", "certificate add " + own, "certificate ls")) {
             ann.run(("ingress " + change).split(" ", -1)).refused(6);

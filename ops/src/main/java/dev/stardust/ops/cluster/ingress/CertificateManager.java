@@ -121,16 +121,18 @@ public final class CertificateManager implements AutoCloseable {
             CertificatePlan plan = new CertificatePlan(state, System.currentTimeMillis());
             if (stateCache.leaderTerm().equals(term)
                     && plan.actionFor(step.name()).equals(Optional.of(step.action()))) {
-                execute.apply(plan, step).ifPresent(outcome -> store(term.getAsLong(), state, step.name(), outcome));
+                execute.apply(plan, step).ifPresent(outcome -> store(term.getAsLong(), plan, step.name(), outcome));
             }
         }
     }
 
-    private void store(long term, ClusterState state, String name, Outcome outcome) {
+    private void store(long term, CertificatePlan plan, String name, Outcome outcome) {
+        ClusterState state = plan.state();
         List<Compare> when = List.of(state.unchanged(Kind.RENEWALS, name), state.unchanged(Kind.CERTIFICATES, name));
         // Closing interrupts a request, which is no failure of the CA.
         if (!remote.isShutdown() && commit(term, when, outcome.ops(name)) && outcome.event() != null) {
-            events.add("ingress", name, outcome.event());
+            // The event's name decides which tokens see it, and a host name need not have its owner's prefix.
+            events.add("ingress", plan.deploymentOf(name), name + ": " + outcome.event());
         }
     }
 

@@ -12,10 +12,13 @@ import dev.stardust.vm.state.RenewalEntry.Failure;
 import dev.stardust.vm.state.RouteEntry;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Decides what the leader does about certificates. A pure function of the cluster state and the time. */
@@ -37,6 +40,7 @@ record CertificatePlan(ClusterState state, long nowMs) {
 
     static final int MAX_OPEN_ORDERS = 10;
 
+    /** In the order of execution. */
     enum Action {
         /** Removes a certificate and its renewal entry. */
         REMOVE,
@@ -62,13 +66,35 @@ record CertificatePlan(ClusterState state, long nowMs) {
                 .filter(name -> hasOrder(name) && !isBackingOff(name))
                 .count();
         List<Step> steps = new ArrayList<>();
-        for (String name : names) {
-            Action action = actionFor(name).orElse(null);
-            if (action != null && (action != Action.ORDER || openOrders++ < MAX_OPEN_ORDERS)) {
-                steps.add(new Step(action, name));
+        for (Step step : byUrgency(names)) {
+            if (step.action() != Action.ORDER || openOrders++ < MAX_OPEN_ORDERS) {
+                steps.add(step);
             }
         }
         return steps;
+    }
+
+    /**
+     * Renewals come first, and then the deployments that wait for the fewest orders. Many new or failing names of one
+     * deployment then delay no other deployment.
+     */
+    private List<Step> byUrgency(Set<String> names) {
+        List<Step> all = names.stream()
+                .flatMap(name -> actionFor(name).map(action -> new Step(action, name)).stream())
+                .toList();
+        Map<String, Long> orders = all.stream()
+                .filter(step -> step.action() == Action.ORDER)
+                .collect(Collectors.groupingBy(step -> deploymentOf(step.name()), Collectors.counting()));
+        return all.stream()
+                .sorted(Comparator.comparing(Step::action)
+                        .thenComparing(step -> CertificateEntry.idFor(state, step.name()).isEmpty())
+                        .thenComparing(step -> orders.getOrDefault(deploymentOf(step.name()), 0L)))
+                .toList();
+    }
+
+    /** Returns an empty string if no route has the name. */
+    String deploymentOf(String name) {
+        return state.find(Kind.ROUTES, name).map(RouteEntry::deployment).orElse("");
     }
 
     Optional<Action> actionFor(String name) {
@@ -183,7 +209,7 @@ record CertificatePlan(ClusterState state, long nowMs) {
                 message,
                 count,
                 Math.max(nowMs + delayMs, Math.min(demandedMs, nowMs + MAX_DEMANDED_DELAY_MS)),
-                demandedMs > nowMs);
+                demandedMs >= nowMs + delayMs);
     }
 
     IngressEntry settings() {

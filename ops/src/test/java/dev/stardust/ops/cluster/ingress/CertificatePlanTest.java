@@ -13,6 +13,7 @@ import dev.stardust.vm.state.CertificateEntry;
 import dev.stardust.vm.state.IngressEntry;
 import dev.stardust.vm.state.Kind;
 import dev.stardust.vm.state.RenewalEntry;
+import dev.stardust.vm.state.RouteEntry;
 import dev.stardust.vm.state.RouterEntry;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -96,6 +97,25 @@ class CertificatePlanTest {
     }
 
     @Test
+    void manyNewNamesDelayNeitherARenewalNorAnotherDeployment() {
+        cluster.issue(SHOP, 90 * DAY);
+        cluster.nowMs += 80 * DAY;
+        for (int n = 0; n < 30; n++) {
+            cluster.route("n" + n + ".test");
+        }
+        cluster.put(Kind.ROUTES.put("z.test", new RouteEntry("other", Map.of("/", RouteEntry.LAST_PORT), null)));
+        assertEquals(List.of("ORDER " + SHOP, "ORDER z.test"), cluster.steps().subList(0, 2));
+    }
+
+    @Test
+    void onlyAWaitThatTheCaDemandsCannotBeSkipped() {
+        fail(cluster.nowMs + 2 * MINUTE);
+        assertTrue(cluster.plan().failureOf(SHOP).orElseThrow().rateLimited());
+        fail(cluster.nowMs + 2 * MINUTE);
+        assertFalse(cluster.plan().failureOf(SHOP).orElseThrow().rateLimited());
+    }
+
+    @Test
     void aCertificateIsRenewedAfterTwoThirdsOrAsTheCaSuggests() {
         cluster.issue(SHOP, 90 * DAY);
         assertEquals(List.of("FETCH_ADVICE " + SHOP), cluster.steps());
@@ -169,7 +189,7 @@ class CertificatePlanTest {
         cluster.route("pr-2.preview.test");
         cluster.route("deep.pr-2.preview.test");
         assertEquals(Optional.of("own_w"), CertificateEntry.idFor(cluster.state, preview));
-        assertEquals(List.of("ISSUE deep.pr-2.preview.test", "REMOVE " + preview), cluster.steps());
+        assertEquals(List.of("REMOVE " + preview, "ISSUE deep.pr-2.preview.test"), cluster.steps());
     }
 
     @Test
