@@ -1,5 +1,6 @@
 package dev.stardust.vm.state;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -15,6 +16,7 @@ import java.util.Optional;
  * @param key the private key as PEM, encrypted by {@link CertificateKeys}
  * @param serial its serial number, in lower-case hex
  * @param issuer the URL of the ACME server's directory, or the private CA's fingerprint; null for an upload
+ * @param expired whether the leader has found an upload to be expired. All hosts then switch together, without a clock
  */
 public record CertificateEntry(
         Source source,
@@ -24,7 +26,8 @@ public record CertificateEntry(
         String serial,
         long notBeforeMs,
         long notAfterMs,
-        String issuer) {
+        String issuer,
+        @JsonInclude(JsonInclude.Include.NON_DEFAULT) boolean expired) {
     /** No host name has an underscore. */
     public static final String UPLOADED_PREFIX = "own_";
 
@@ -39,17 +42,33 @@ public record CertificateEntry(
         names = List.copyOf(names);
     }
 
+    public CertificateEntry(Source source, List<String> names, String chain, String key, String serial, long notBeforeMs, long notAfterMs, String issuer) {
+        this(source, names, chain, key, serial, notBeforeMs, notAfterMs, issuer, false);
+    }
+
+    public CertificateEntry asExpired() {
+        return new CertificateEntry(source, names, chain, key, serial, notBeforeMs, notAfterMs, issuer, true);
+    }
+
     /** Returns whether the certificate is valid for a host name. A wildcard stands for one label. */
     public boolean covers(String host) {
         return names.contains(host) || names.contains("*" + host.substring(Math.max(0, host.indexOf('.'))));
     }
 
-    /** Returns the id of the certificate to serve for a host name: the upload that expires last, or else the issued one. */
+    /** Returns the id of the certificate to serve for a host name: a valid upload, the issued one, or an expired upload. */
     public static Optional<String> idFor(ClusterState state, String host) {
+        Map<String, CertificateEntry> all = state.all(Kind.CERTIFICATES);
+        Optional<String> upload = uploadFor(state, host);
+        return upload.filter(id -> !all.get(id).expired())
+                .or(() -> Optional.of(host).filter(all::containsKey))
+                .or(() -> upload);
+    }
+
+    /** Returns the id of the upload for a host name that expires last. */
+    public static Optional<String> uploadFor(ClusterState state, String host) {
         Map<String, CertificateEntry> all = state.all(Kind.CERTIFICATES);
         return state.namesUnder(Kind.CERTIFICATES, UPLOADED_PREFIX).stream()
                 .filter(id -> all.get(id).covers(host))
-                .max(Comparator.comparingLong(id -> all.get(id).notAfterMs()))
-                .or(() -> Optional.of(host).filter(all::containsKey));
+                .max(Comparator.comparingLong(id -> all.get(id).notAfterMs()));
     }
 }

@@ -168,6 +168,11 @@ final class ServiceFormatTest {
                 new CertificateEntry(CertificateEntry.Source.ACME, List.of("a.test"), "c", "k", "1f", 1, 2, "u"));
         assertGolden(
                 """
+                {"source":"UPLOADED","names":[],"chain":"c","key":"k","serial":"1f","notBeforeMs":1,\
+                "notAfterMs":2,"issuer":"u","expired":true}""",
+                new CertificateEntry(CertificateEntry.Source.UPLOADED, List.of(), "c", "k", "1f", 1, 2, "u").asExpired());
+        assertGolden(
+                """
                 {"order":{"issuer":"u","url":"o","key":"k","createdMs":1},"failure":{"issuer":"u","message":"m",\
                 "count":2,"retryMs":3,"rateLimited":true},"advice":{"renewMs":4,"refreshMs":5},"issuedMs":6}""",
                 new RenewalEntry(

@@ -33,7 +33,7 @@ final class CertificateCommand {
             mixinStandardHelpOptions = true,
             description = {
                 "Add your own certificate, or replace it.",
-                "It is served for all names that it covers, and is not renewed automatically."
+                "It is served for all names that it covers. When it expires, they get issued certificates."
             },
             footer = "stardust ingress certificate add fullchain.pem privkey.pem")
     static final class Add extends ResultCommand<Ingress.Added> {

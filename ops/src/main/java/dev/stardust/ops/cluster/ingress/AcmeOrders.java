@@ -77,7 +77,7 @@ final class AcmeOrders {
                             plan.renewalOf(name).withAdvice(account.advice(leafOf(plan, name), plan.nowMs())),
                             null,
                             null));
-                case ISSUE, REMOVE -> throw new IllegalArgumentException(step.toString());
+                case ISSUE, EXPIRE, REMOVE -> throw new IllegalArgumentException(step.toString());
             };
         } catch (AcmeException | IOException | RuntimeException e) { // The library throws those for a bad response.
             if (account != null && !(e instanceof AcmeAccount.OrderFailedException)) {

@@ -38,12 +38,20 @@ record CertificatePlan(ClusterState state, long nowMs) {
     /** The longest wait that a CA can demand. Let's Encrypt's limits count a week. */
     private static final long MAX_DEMANDED_DELAY_MS = Duration.ofDays(8).toMillis();
 
+    /** How long before an upload expires its names get issued certificates, at most. */
+    private static final long FALLBACK_LEAD_MS = Duration.ofDays(3).toMillis();
+
+    /** The hosts must have switched before the upload expires. */
+    private static final long SWITCH_LEAD_MS = Duration.ofMinutes(1).toMillis();
+
     static final int MAX_OPEN_ORDERS = 10;
 
     /** In the order of execution. */
     enum Action {
         /** Removes a certificate and its renewal entry. */
         REMOVE,
+        /** Marks an upload as expired, so that the hosts prefer the issued certificates of its names. */
+        EXPIRE,
         /** Issues a certificate with the private CA. */
         ISSUE,
         CONTINUE_ORDER,
@@ -52,7 +60,7 @@ record CertificatePlan(ClusterState state, long nowMs) {
         FETCH_ADVICE;
 
         boolean contactsCa() {
-            return this != REMOVE && this != ISSUE;
+            return this != REMOVE && this != EXPIRE && this != ISSUE;
         }
     }
 
@@ -104,6 +112,10 @@ record CertificatePlan(ClusterState state, long nowMs) {
                 || (issuer == null && isObsolete(name, certificate))) {
             return Optional.of(Action.REMOVE);
         }
+        if (certificate != null && certificate.source() == Source.UPLOADED) {
+            return Optional.of(Action.EXPIRE)
+                    .filter(action -> !certificate.expired() && certificate.notAfterMs() - SWITCH_LEAD_MS <= nowMs);
+        }
         if (issuer == null || isBackingOff(name) || !Issuers.areComplete(state, settings())) {
             return Optional.empty();
         }
@@ -150,10 +162,17 @@ record CertificatePlan(ClusterState state, long nowMs) {
                         : state.find(Kind.ISSUERS, IssuerEntry.INTERNAL).map(IssuerEntry::fingerprint));
     }
 
+    /** Returns whether an upload covers the name, and is not about to expire. */
     boolean isUploaded(String name) {
-        return CertificateEntry.idFor(state, name)
-                .filter(id -> state.all(Kind.CERTIFICATES).get(id).source() == Source.UPLOADED)
+        return uploadOf(name)
+                .filter(upload -> !upload.expired()
+                        && upload.notAfterMs() - nowMs
+                                > Math.min(FALLBACK_LEAD_MS, (upload.notAfterMs() - upload.notBeforeMs()) / 10))
                 .isPresent();
+    }
+
+    Optional<CertificateEntry> uploadOf(String name) {
+        return CertificateEntry.uploadFor(state, name).map(state.all(Kind.CERTIFICATES)::get);
     }
 
     /** Returns when a name needs its next certificate, which may be in the past; empty if it needs none. */
@@ -198,8 +217,8 @@ record CertificatePlan(ClusterState state, long nowMs) {
         int count = failureOf(name).map(Failure::count).orElse(0) + 1;
         long delayMs =
                 RETRY_DELAYS.get(Math.min(count, RETRY_DELAYS.size()) - 1).toMillis();
-        long leftMs = state.find(Kind.CERTIFICATES, name)
-                .map(certificate -> certificate.notAfterMs() - nowMs)
+        long leftMs = CertificateEntry.idFor(state, name)
+                .map(id -> state.all(Kind.CERTIFICATES).get(id).notAfterMs() - nowMs)
                 .orElse(0L);
         if (leftMs > 0) {
             delayMs = Math.min(delayMs, Math.max(MIN_URGENT_DELAY_MS, leftMs / 4));

@@ -118,12 +118,6 @@ public final class IngressStatus {
             return Optional.empty();
         }
         Optional<String> expiry = served(name).flatMap(this::expiryOf);
-        if (plan.isUploaded(name)) {
-            return expiry.map(text -> new Problem(
-                    null,
-                    "the uploaded certificate " + text + ", and is not renewed automatically",
-                    "stardust ingress certificate add CHAIN KEY"));
-        }
         String prefix = expiry.map(text -> "the certificate " + text + ". ").orElse("");
         String renew = "stardust ingress certificate renew " + name;
         return plan.failureOf(name)
@@ -136,7 +130,23 @@ public final class IngressStatus {
                                 null,
                                 prefix + "the order waits until the proxy answers challenges on " + hosts,
                                 "stardust ingress ls")))
+                .or(() -> problemOfUpload(name))
                 .or(() -> expiry.map(text -> new Problem(null, "the certificate " + text, renew)));
+    }
+
+    /** An ACME certificate is a full substitute for an upload, but clients may not trust the private CA. */
+    private Optional<Problem> problemOfUpload(String name) {
+        Source source = served(name).map(CertificateEntry::source).orElse(null);
+        return plan.uploadOf(name)
+                .filter(upload -> source != Source.ACME)
+                .flatMap(this::expiryOf)
+                .map(text -> new Problem(
+                        null,
+                        "the uploaded certificate " + text
+                                + (source == Source.INTERNAL
+                                        ? ", so the private CA has replaced it. Add its successor, or remove it"
+                                        : ". Add its successor, or the name gets an issued certificate"),
+                        "stardust ingress certificate add CHAIN KEY"));
     }
 
     private Optional<String> awaitedHosts(String name) {

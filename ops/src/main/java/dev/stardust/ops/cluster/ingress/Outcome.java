@@ -10,8 +10,8 @@ import java.util.List;
 /**
  * The result of a step for one name.
  *
- * @param renewal null to remove both the renewal entry and the certificate
- * @param certificate the new certificate, or null
+ * @param renewal null to remove the renewal entry
+ * @param certificate the new certificate, or null. If the renewal entry is null too, the certificate is removed
  * @param event the text for the event log, or null
  */
 record Outcome(RenewalEntry renewal, CertificateEntry certificate, String event) {
@@ -22,15 +22,19 @@ record Outcome(RenewalEntry renewal, CertificateEntry certificate, String event)
                 "got a certificate that is valid until " + Instant.ofEpochMilli(certificate.notAfterMs()));
     }
 
+    static Outcome expired(CertificateEntry upload) {
+        return new Outcome(null, upload.asExpired(), "the uploaded certificate has expired");
+    }
+
     static Outcome failed(RenewalEntry renewal, RenewalEntry.Failure failure) {
         return new Outcome(renewal.withFailure(failure), null, "cannot get a certificate: " + failure.message());
     }
 
     List<Op> ops(String name) {
-        if (renewal == null) {
+        if (renewal == null && certificate == null) {
             return List.of(Kind.RENEWALS.delete(name), Kind.CERTIFICATES.delete(name));
         }
-        Op progress = Kind.RENEWALS.put(name, renewal);
+        Op progress = renewal == null ? Kind.RENEWALS.delete(name) : Kind.RENEWALS.put(name, renewal);
         return certificate == null ? List.of(progress) : List.of(progress, Kind.CERTIFICATES.put(name, certificate));
     }
 }

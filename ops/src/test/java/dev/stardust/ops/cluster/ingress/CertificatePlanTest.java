@@ -49,6 +49,14 @@ class CertificatePlanTest {
                 name, RenewalEntry.NONE.withOrder(new RenewalEntry.Order(CA, "url", "k1:", cluster.nowMs))));
     }
 
+    private void expire(String id) {
+        cluster.store(id, Outcome.expired(cluster.state.all(Kind.CERTIFICATES).get(id)));
+    }
+
+    private String served() {
+        return CertificateEntry.idFor(cluster.state, SHOP).orElseThrow();
+    }
+
     /** Advances the clock to the next order, and returns the time that has passed. */
     private long untilOrder(long stepMs) {
         long startMs = cluster.nowMs;
@@ -193,9 +201,44 @@ class CertificatePlanTest {
     }
 
     @Test
+    void anIssuedCertificateIsReadyWhenAnUploadExpires() {
+        cluster.upload("own_x", SHOP, 90 * DAY);
+        assertEquals(87 * DAY, untilOrder(DAY));
+        cluster.issue(SHOP, 90 * DAY);
+        advise(0);
+        assertEquals("own_x", served());
+
+        cluster.nowMs += 3 * DAY - MINUTE;
+        assertEquals(List.of("EXPIRE own_x"), cluster.steps());
+        expire("own_x");
+        cluster.serve("a", "b");
+        assertEquals(SHOP, served());
+        assertEquals(List.of(), cluster.steps());
+        assertEquals(List.of(), cluster.problems());
+
+        cluster.upload("own_x", SHOP, 30 * DAY);
+        assertEquals("own_x", served());
+    }
+
+    @Test
+    void anExpiredUploadStaysAProblemIfOnlyThePrivateCaReplacesIt() throws IOException {
+        cluster.enable(null);
+        cluster.upload("own_x", SHOP, DAY);
+        cluster.nowMs += DAY;
+        assertEquals(List.of("EXPIRE own_x", "ISSUE " + SHOP), cluster.steps());
+        expire("own_x");
+        assertEquals("own_x", served());
+        cluster.issue(SHOP, 90 * DAY);
+        cluster.serve("a", "b");
+        assertEquals(SHOP, served());
+        assertTrue(cluster.problems().get(0).contains("so the private CA has replaced it"));
+    }
+
+    @Test
     void anUnusedAcmeCertificateStaysUntilItExpiresAndAnUploadForGood() {
         cluster.issue(SHOP, 90 * DAY);
         cluster.upload("own_x", "x.test", DAY);
+        expire("own_x");
         cluster.put(Kind.ROUTES.delete(SHOP));
         cluster.nowMs += 89 * DAY;
         assertEquals(List.of(), cluster.steps());
@@ -244,8 +287,8 @@ class CertificatePlanTest {
         cluster.nowMs += 68 * DAY;
         assertEquals(List.of(), cluster.problems());
         cluster.nowMs += DAY;
-        String upload =
-                "x.test: the uploaded certificate expire%s at 2030-04-01T00:00:00Z, and is not renewed automatically";
+        String upload = "x.test: the uploaded certificate expire%s at 2030-04-01T00:00:00Z. Add its successor, or the"
+                + " name gets an issued certificate";
         assertEquals(List.of(upload.formatted("s")), cluster.problems());
         cluster.nowMs += 21 * DAY;
         assertEquals(
