@@ -36,8 +36,8 @@ import org.bouncycastle.asn1.x509.KeyPurposeId;
  * @param chain starts with the server's certificate, and each certificate is followed by its issuer
  */
 record KeyedChain(List<X509Certificate> chain, PrivateKey key) {
-    /** The chain and the key share one value of the cluster state. */
-    static final int MAX_CHAIN_CHARS = 32 << 10;
+    /** The proxy loads at most 30,000 characters, of which the largest key takes 6,400. */
+    static final int MAX_CHAIN_CHARS = 22 << 10;
 
     private static final int MAX_FILE_CHARS = 256 << 10;
     private static final int MIN_RSA_BITS = 2048;

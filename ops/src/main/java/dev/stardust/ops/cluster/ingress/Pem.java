@@ -1,6 +1,9 @@
 package dev.stardust.ops.cluster.ingress;
 
 import java.io.IOException;
+import java.io.StringReader;
+import java.io.StringWriter;
+import java.io.UncheckedIOException;
 import java.security.GeneralSecurityException;
 import java.security.KeyPair;
 import java.security.KeyPairGenerator;
@@ -9,26 +12,21 @@ import java.security.cert.CertificateEncodingException;
 import java.security.cert.X509Certificate;
 import java.security.spec.ECGenParameterSpec;
 import java.util.ArrayList;
-import java.util.Base64;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
-import org.bouncycastle.asn1.DERNull;
-import org.bouncycastle.asn1.pkcs.PKCSObjectIdentifiers;
 import org.bouncycastle.asn1.pkcs.PrivateKeyInfo;
-import org.bouncycastle.asn1.pkcs.RSAPrivateKey;
-import org.bouncycastle.asn1.sec.ECPrivateKey;
-import org.bouncycastle.asn1.x509.AlgorithmIdentifier;
 import org.bouncycastle.asn1.x509.SubjectPublicKeyInfo;
-import org.bouncycastle.asn1.x9.X9ObjectIdentifiers;
+import org.bouncycastle.openssl.PEMKeyPair;
+import org.bouncycastle.openssl.PEMParser;
 import org.bouncycastle.openssl.jcajce.JcaPEMKeyConverter;
+import org.bouncycastle.util.io.pem.PemObject;
+import org.bouncycastle.util.io.pem.PemWriter;
 
 /** Reads and writes keys and certificates as PEM. No error quotes a key. */
 final class Pem {
-    private static final int LINE = 64;
     private static final Pattern PRIVATE_KEY =
             Pattern.compile("-----BEGIN ([A-Z0-9 ]{0,20})PRIVATE KEY-----([^-]*)(-----END \\1PRIVATE KEY-----)?");
-    private static final Pattern PUBLIC_KEY = Pattern.compile("-----BEGIN PUBLIC KEY-----([^-]*)-");
 
     private Pem() {}
 
@@ -63,20 +61,24 @@ final class Pem {
     }
 
     private static String block(String label, byte[] der) {
-        return "-----BEGIN " + label + "-----\n"
-                + Base64.getMimeEncoder(LINE, new byte[] {'\n'}).encodeToString(der) + "\n-----END " + label
-                + "-----\n";
+        StringWriter text = new StringWriter();
+        try (PemWriter writer = new PemWriter(text)) {
+            writer.writeObject(new PemObject(label, der));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        return text.toString();
     }
 
     /** Reads the result of {@link #of(KeyPair)}. */
     static KeyPair pair(String text) throws IOException {
-        Matcher block = PUBLIC_KEY.matcher(text);
-        if (!block.find()) {
-            throw new IOException("a stored key pair lacks its public key");
+        try (PEMParser blocks = new PEMParser(new StringReader(text))) {
+            if (blocks.readObject() instanceof PrivateKeyInfo secret
+                    && blocks.readObject() instanceof SubjectPublicKeyInfo open) {
+                return new JcaPEMKeyConverter().getKeyPair(new PEMKeyPair(open, secret));
+            }
+            throw new IOException("a stored key pair is damaged");
         }
-        return new KeyPair(
-                new JcaPEMKeyConverter().getPublicKey(SubjectPublicKeyInfo.getInstance(decode(block.group(1)))),
-                privateKeys(text).get(0));
     }
 
     /** Returns the keys in PKCS#8, PKCS#1 or SEC1 format, and ignores all other text. */
@@ -95,7 +97,7 @@ final class Pem {
                 throw new IOException("the key is cut off or damaged. Copy it again, with its END line");
             }
             try {
-                keys.add(new JcaPEMKeyConverter().getPrivateKey(asPkcs8(kind, decode(block.group(2)))));
+                keys.add(privateKey(block.group(1) + "PRIVATE KEY", block.group(2)));
             } catch (IOException | RuntimeException e) {
                 throw new IOException(
                         "the key is damaged, or of an unsupported type. Check it with 'openssl pkey -noout -in KEY'");
@@ -104,22 +106,13 @@ final class Pem {
         return keys;
     }
 
-    private static PrivateKeyInfo asPkcs8(String kind, byte[] der) throws IOException {
-        return switch (kind) {
-            case "RSA" ->
-                new PrivateKeyInfo(
-                        new AlgorithmIdentifier(PKCSObjectIdentifiers.rsaEncryption, DERNull.INSTANCE),
-                        RSAPrivateKey.getInstance(der));
-            case "EC" -> {
-                ECPrivateKey key = ECPrivateKey.getInstance(der);
-                yield new PrivateKeyInfo(
-                        new AlgorithmIdentifier(X9ObjectIdentifiers.id_ecPublicKey, key.getParametersObject()), key);
-            }
-            default -> PrivateKeyInfo.getInstance(der);
-        };
-    }
-
-    private static byte[] decode(String base64) {
-        return Base64.getMimeDecoder().decode(base64);
+    /** The parser needs the markers on lines of their own, which text from a form or a YAML file may lack. */
+    private static PrivateKey privateKey(String label, String base64) throws IOException {
+        String text = "-----BEGIN " + label + "-----\n" + base64 + "\n-----END " + label + "-----\n";
+        try (PEMParser parser = new PEMParser(new StringReader(text))) {
+            Object key = parser.readObject();
+            return new JcaPEMKeyConverter()
+                    .getPrivateKey(key instanceof PEMKeyPair pair ? pair.getPrivateKeyInfo() : (PrivateKeyInfo) key);
+        }
     }
 }

@@ -39,6 +39,7 @@ class KeyedChainTest {
             openssl pkey -in ec.sec1 -aes128 -passout pass:word -out locked.pkcs8
             openssl rsa -in rsa.pkcs1 -traditional -aes128 -passout pass:word -out locked.pkcs1
             openssl req -new -key ec.sec1 -subj /CN=x -out request
+            leaf huge -key ec.sec1 -addext subjectAltName=$(seq -s, -f DNS:name-%g.example.test 1000)
             leaf nameless -key ec.sec1
             leaf client -key ec.sec1 $names -addext extendedKeyUsage=clientAuth
             leaf sha1 -key ec.sec1 $names -sha1
@@ -114,6 +115,7 @@ class KeyedChainTest {
         "rsa cut.key, key is cut off",
         "rsa holed.key, key is damaged",
         "nameless ec.sec1, subjectAltName",
+        "huge ec.sec1, fewer names",
         "client ec.sec1, serverAuth",
         "sha1 ec.sec1, SHA1",
         "weak weak.key, type or size",
