@@ -42,7 +42,15 @@ public record CertificateEntry(
         names = List.copyOf(names);
     }
 
-    public CertificateEntry(Source source, List<String> names, String chain, String key, String serial, long notBeforeMs, long notAfterMs, String issuer) {
+    public CertificateEntry(
+            Source source,
+            List<String> names,
+            String chain,
+            String key,
+            String serial,
+            long notBeforeMs,
+            long notAfterMs,
+            String issuer) {
         this(source, names, chain, key, serial, notBeforeMs, notAfterMs, issuer, false);
     }
 

@@ -170,7 +170,8 @@ final class ServiceFormatTest {
                 """
                 {"source":"UPLOADED","names":[],"chain":"c","key":"k","serial":"1f","notBeforeMs":1,\
                 "notAfterMs":2,"issuer":"u","expired":true}""",
-                new CertificateEntry(CertificateEntry.Source.UPLOADED, List.of(), "c", "k", "1f", 1, 2, "u").asExpired());
+                new CertificateEntry(CertificateEntry.Source.UPLOADED, List.of(), "c", "k", "1f", 1, 2, "u")
+                        .asExpired());
         assertGolden(
                 """
                 {"order":{"issuer":"u","url":"o","key":"k","createdMs":1},"failure":{"issuer":"u","message":"m",\

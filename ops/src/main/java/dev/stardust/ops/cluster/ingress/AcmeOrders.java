@@ -125,7 +125,11 @@ final class AcmeOrders {
             if (plan.nowMs() - sinceMs > ORDER_TIMEOUT_MS) {
                 throw new AcmeAccount.OrderFailedException("the CA has not completed the order within an hour");
             }
-            polled.put(order.url(), new Polling(sinceMs, Math.max(plan.nowMs(), Math.min(progress.pollMs(), plan.nowMs() + MAX_POLL_PAUSE_MS))));
+            polled.put(
+                    order.url(),
+                    new Polling(
+                            sinceMs,
+                            Math.max(plan.nowMs(), Math.min(progress.pollMs(), plan.nowMs() + MAX_POLL_PAUSE_MS))));
             return Optional.empty();
         }
         KeyedChain issued = new KeyedChain(chain, key.getPrivate());
@@ -157,7 +161,8 @@ final class AcmeOrders {
     private Outcome failed(CertificatePlan plan, String name, Exception e) {
         RenewalEntry renewal = plan.renewalOf(name);
         boolean orderFailed = e instanceof AcmeAccount.OrderFailedException;
-        if (orderFailed || (renewal.order() != null && plan.nowMs() - renewal.order().createdMs() > ORDER_TIMEOUT_MS)) {
+        if (orderFailed
+                || (renewal.order() != null && plan.nowMs() - renewal.order().createdMs() > ORDER_TIMEOUT_MS)) {
             renewal = renewal.withOrder(null);
         }
         long demandedMs = cause(e, AcmeRateLimitedException.class)

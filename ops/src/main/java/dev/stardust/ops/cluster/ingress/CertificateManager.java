@@ -83,12 +83,18 @@ public final class CertificateManager implements AutoCloseable {
 
     private void runLocalSteps() {
         repairIssuers();
-        run(false, (plan, step) -> Optional.of(switch (step.action()) {
-            case ISSUE -> issue(plan, step.name());
-            case EXPIRE -> Outcome.expired(plan.state().all(Kind.CERTIFICATES).get(step.name()));
-            case REMOVE -> remove(plan, step.name());
-            case ORDER, CONTINUE_ORDER, FETCH_ADVICE -> throw new IllegalArgumentException(step.toString());
-        }));
+        run(
+                false,
+                (plan, step) -> Optional.of(
+                        switch (step.action()) {
+                            case ISSUE -> issue(plan, step.name());
+                            case EXPIRE ->
+                                Outcome.expired(
+                                        plan.state().all(Kind.CERTIFICATES).get(step.name()));
+                            case REMOVE -> remove(plan, step.name());
+                            case ORDER, CONTINUE_ORDER, FETCH_ADVICE ->
+                                throw new IllegalArgumentException(step.toString());
+                        }));
     }
 
     private void repairIssuers() {

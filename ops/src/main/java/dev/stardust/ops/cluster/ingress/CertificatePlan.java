@@ -95,7 +95,8 @@ record CertificatePlan(ClusterState state, long nowMs) {
                 .collect(Collectors.groupingBy(step -> deploymentOf(step.name()), Collectors.counting()));
         return all.stream()
                 .sorted(Comparator.comparing(Step::action)
-                        .thenComparing(step -> CertificateEntry.idFor(state, step.name()).isEmpty())
+                        .thenComparing(step ->
+                                CertificateEntry.idFor(state, step.name()).isEmpty())
                         .thenComparing(step -> orders.getOrDefault(deploymentOf(step.name()), 0L)))
                 .toList();
     }

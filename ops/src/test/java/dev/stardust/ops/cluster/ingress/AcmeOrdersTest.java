@@ -175,7 +175,9 @@ class AcmeOrdersTest {
     void anOrderThatIsFinalizedAfterALongOutageIsKept() {
         RenewalEntry.Order order = execute("ORDER").order();
         cluster.nowMs += DAY;
-        json("order", "{'status': 'ready', 'finalize': '@/end', 'identifiers': [{'type': 'dns', 'value': 'shop.test'}]}");
+        json(
+                "order",
+                "{'status': 'ready', 'finalize': '@/end', 'identifiers': [{'type': 'dns', 'value': 'shop.test'}]}");
         json("end", "{}");
         assertEquals(order, execute("CONTINUE_ORDER").order());
         assertTrue(payloads.get("end").contains("csr"));
