@@ -13,6 +13,7 @@ import dev.stardust.chaos.Operator;
 import dev.stardust.chaos.s3.S3Server;
 import dev.stardust.chunk.store.file.ProcessUser;
 import dev.stardust.cluster.kv.KvStore;
+import dev.stardust.cluster.kv.Txn;
 import dev.stardust.ops.cli.demo.LocalCluster;
 import dev.stardust.ops.client.IngressConfig;
 import dev.stardust.ops.client.IngressRoute;
@@ -209,7 +210,7 @@ class JvmCertificatesTest extends OnThreeHosts {
     }
 
     @Test
-    void anUploadWinsUntilItIsRemovedAndOnlyAdministratorsChangeIt() throws Exception {
+    void anUploadWinsUntilItExpiresOrIsRemovedAndOnlyAdministratorsChangeIt() throws Exception {
         StardustClient client = StardustClient.of(user.cli().environment().get("STARDUST_NODE"), cluster.tokenFile());
         client.enableIngress(IngressConfig.internal().previews("preview.test").trustedProxies("10.0.0.1"));
         assertEquals(client.ingressCa(), user.out("ingress ca"));
@@ -251,6 +252,19 @@ class JvmCertificatesTest extends OnThreeHosts {
 
         client.removeCertificate("own_ann.test");
         awaitSource(user, "ann.test", "internal");
+
+        client.addCertificate(chain, key);
+        eventually(() -> assertFalse(certificates(cluster).containsKey("ann.test")));
+        CertificateEntry valid = certificates(cluster).get("own_ann.test");
+        CertificateEntry expired = new CertificateEntry(
+                valid.source(), valid.names(), valid.chain(), valid.key(), valid.serial(), 0, 1, null);
+        cluster.kvStore("node-1")
+                .commit(new Txn("expiry", List.of(), List.of(Kind.CERTIFICATES.put("own_ann.test", expired))))
+                .toCompletableFuture()
+                .join();
+        eventually(() -> assertTrue(user.out("ingress ls").contains("so the private CA has replaced it")));
+        client.removeCertificate("own_ann.test");
+
         String before = client.ingressCa();
         client.disableIngress();
         user.out("ingress enable --internal");
