@@ -207,7 +207,8 @@ class PreflightTest {
                     "want() { echo \"wants $*\"; }; apt-cache() { :; }; packages_for "
                             + need.name().toLowerCase(Locale.ROOT));
             assertTrue(answer.code() == 0 && answer.said().startsWith("wants "), answer::said);
-            assertEquals(need == Need.REGISTRY, answer.said().contains("nginx"), answer::said);
+            assertEquals(
+                    need == Need.REGISTRY || need == Need.NGINX, answer.said().contains("nginx"), answer::said);
             assertEquals(need == Need.MEMCACHED, answer.said().contains("memcached"), answer::said);
         }
     }
