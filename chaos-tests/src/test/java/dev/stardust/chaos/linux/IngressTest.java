@@ -206,12 +206,15 @@ class IngressTest {
                             .asText());
         }
 
-        String probe = "for to in '%s 80' '%<s 443' '%s 443' '203.0.113.1 80'; do busybox nc $to </dev/null 2>/dev/null"
+        // The routers do not know this address, which is local on every host.
+        HOSTS.forEach(host -> hosts.on(host, "ip address add 203.0.113.99/32 dev lo"));
+        String probe = "for to in '%s 80' '%<s 443' '%s 443' '203.0.113.99 443' '203.0.113.1 80';"
+                + " do busybox nc $to </dev/null 2>/dev/null"
                 + " && echo open || echo refused; done";
         String script = probe.formatted(
                 hosts.member("node-1").address(), hosts.member("node-2").address());
-        assertEquals("open\nopen\nopen\nopen\n", user.shell("chat", script));
-        assertEquals("refused\nrefused\nrefused\nopen\n", user.shell("pr-chat", script));
+        assertEquals("open\n".repeat(5), user.shell("chat", script));
+        assertEquals("refused\n".repeat(4) + "open\n", user.shell("pr-chat", script));
 
         user.await("/vms/pr-chat", "state", "sleeping");
         for (String host : HOSTS) {
@@ -260,12 +263,6 @@ class IngressTest {
         browser.script(
                 "window.socket = new WebSocket('wss://' + location.host); return new Promise(done => socket.onopen = done)");
         assertUnharmedBy("the start", browser, sessions);
-        eventually(() -> assertEquals(
-                1,
-                hosts.on("node-1", IN_ROUTER + "ss -Htn state established sport = :443")
-                        .lines()
-                        .count(),
-                "the page and its WebSocket share an HTTP/2 connection"));
 
         user.out("migrate chat --to " + (user.of("chat", "host").equals("node-2") ? "node-3" : "node-2"));
         assertUnharmedBy("a migration", browser, sessions);

@@ -39,6 +39,15 @@ final class RouterRules {
     private static final String FROM_UPLINK = "iifname \"" + RouterNames.UPLINK + "\" ";
     private static final String FROM_PROXY = "meta skuid " + ProxyPlan.USER + " ";
     private static final int ROUTED_MARK = 0x53;
+
+    /**
+     * Marks a clone's connections to the ports of the ingress. Unlike a packet mark or an address, the maximum segment size
+     * survives NAT and other machines. No real path has this one: it is odd, and tunnels allow at least 1,200 bytes.
+     */
+    private static final int CLONE_MSS = 1_093;
+
+    private static final String RESET = "reject with tcp reset";
+    private static final String PROHIBIT = "reject with icmp type admin-prohibited";
     private static final String TCP_OR_UDP = "meta l4proto { tcp, udp } ";
     private static final int MAX_RESOLVED = 4096;
 
@@ -145,8 +154,9 @@ final class RouterRules {
                                 + "th dport 53 accept",
                         FROM_VM + "ip daddr " + gateway + " icmp type echo-request accept",
                         FROM_TUNNEL + "ip saddr " + hosts + " udp dport " + NameServer.ECHO_PORT + " accept",
+                        FROM_UPLINK + "tcp dport @proxy_ports tcp option maxseg size " + CLONE_MSS + " " + RESET,
                         FROM_UPLINK + "ip daddr " + own + " tcp dport @proxy_ports accept",
-                        FROM_UPLINK + "ct state new meta l4proto tcp reject with tcp reset",
+                        FROM_UPLINK + "ct state new meta l4proto tcp " + RESET,
                         FROM_UPLINK + "ct state new reject"));
         table.chain(
                 "forward",
@@ -227,7 +237,7 @@ final class RouterRules {
                         FROM_PROXY + "meta mark " + ROUTED_MARK + " accept",
                         FROM_PROXY + "ct status dnat meta mark set " + ROUTED_MARK + " accept",
                         FROM_PROXY + "ct direction reply accept",
-                        FROM_PROXY + "ct state new tcp flags & (syn | ack) == syn reject with tcp reset",
+                        FROM_PROXY + "ct state new tcp flags & (syn | ack) == syn " + RESET,
                         FROM_PROXY + "drop"));
     }
 
@@ -238,13 +248,13 @@ final class RouterRules {
         table.declare("counter", outsideCounter(vm.address()), "");
         String count = " counter name \"" + outsideCounter(vm.address()) + "\"";
         addSwap(vm, "in", real, List.of());
-        addSwap(
-                vm,
-                "out",
-                vm.swap().seen(),
-                List.of(
-                        TCP_OR_UDP + "ip saddr " + plan.subnet().hostRange() + count,
-                        TCP_OR_UDP + "ip saddr != { " + plan.subnet() + ", 127.0.0.0/8 }" + count));
+        List<String> counting = new ArrayList<>();
+        // The router's own resets have outside addresses, and must not keep a clone awake.
+        for (String use : List.of("tcp flags & rst == 0 ", "meta l4proto udp ")) {
+            counting.add(use + "ip saddr " + plan.subnet().hostRange() + count);
+            counting.add(use + "ip saddr != { " + plan.subnet() + ", 127.0.0.0/8 }" + count);
+        }
+        addSwap(vm, "out", vm.swap().seen(), counting);
     }
 
     private void addSwap(NetworkMember vm, String direction, Map<Integer, Integer> addresses, List<String> before) {
@@ -263,7 +273,7 @@ final class RouterRules {
 
     /** Keeps a clone from reaching its original through a published port or the ingress, and ends the connections that it has inherited. */
     private List<String> cloneRules() {
-        List<String> rules = new ArrayList<>(List.of("tcp flags & (syn | rst) == 0 reject with tcp reset"));
+        List<String> rules = new ArrayList<>(List.of("tcp flags & (syn | rst) == 0 " + RESET));
         Set<String> ports = new TreeSet<>();
         plan.members().forEach(vm -> vm.settings()
                 .ports()
@@ -273,19 +283,47 @@ final class RouterRules {
         if (!ports.isEmpty() && !hosts.isEmpty()) {
             String target =
                     "ip daddr { " + String.join(", ", hosts) + " } th dport { " + String.join(", ", ports) + " } ";
-            // A guest with swapped addresses ignores an ICMP error, which quotes its real address.
-            rules.add("meta l4proto tcp " + target + "reject with tcp reset");
-            rules.add("meta l4proto udp " + target + "reject with icmp type admin-prohibited");
+            rules.add("meta l4proto tcp " + target + RESET);
+            rules.add("meta l4proto udp " + target + PROHIBIT);
+        }
+        if (plan.proxy() != null) {
+            table.chain("clone_to_ingress", "", cloneToIngressRules());
+            rules.add("tcp dport @proxy_ports jump clone_to_ingress");
         }
         return rules;
+    }
+
+    /** Any address may lead to a proxy, whose router then refuses the marked connection. A load balancer may drop the mark. */
+    private List<String> cloneToIngressRules() {
+        List<String> rules = new ArrayList<>();
+        plan.proxy()
+                .trustedProxies()
+                .forEach(range -> rules.add("ip daddr " + Subnet.parse(range) + " meta l4proto tcp " + RESET));
+        String opening = "tcp flags & syn == syn tcp option maxseg ";
+        // The kernel neither adds the option nor raises its value.
+        rules.add(opening + "size set " + CLONE_MSS);
+        rules.add(opening + "size " + CLONE_MSS + " return");
+        rules.add("tcp flags & syn == syn " + RESET);
+        return rules;
+    }
+
+    /** Returns the statements that count a VM's packet and refuse it. */
+    private String refusal(NetworkMember vm) {
+        table.declare("counter", counter(vm.address()), "");
+        String count = "counter name \"" + counter(vm.address()) + "\" ";
+        if (vm.swap().seen().isEmpty()) {
+            return count + PROHIBIT;
+        }
+        // A guest with swapped addresses ignores an ICMP error, which quotes its real address.
+        table.chain("refuse_swapped", "", List.of("meta l4proto tcp " + RESET, PROHIBIT));
+        return count + "goto refuse_swapped";
     }
 
     private void addVm(NetworkMember vm) {
         String port = RouterNames.port(vm.address());
         sources().add("\"" + port + "\" . " + vm.addressText());
         chainsOfPorts().add("\"" + port + "\" : goto " + port);
-        table.declare("counter", counter(vm.address()), "");
-        String refuse = "counter name \"" + counter(vm.address()) + "\" reject with icmp type admin-prohibited";
+        String refuse = refusal(vm);
         List<String> rules = new ArrayList<>();
         if (!vm.hostGatewayNames().isEmpty()) {
             hostClients().add("\"" + port + "\"");
