@@ -529,7 +529,15 @@ public final class ClusterNetwork implements AutoCloseable {
         return problems;
     }
 
-    /** The router stays if it still has work: VMs on this host, or published ports of VMs on other hosts. */
+    /** A VM with a route counts even while it is out of service, because the proxy also redirects and answers ACME challenges. */
+    static boolean servesClients(ClusterState state) {
+        boolean hasIngress = IngressEntry.of(state).isPresent();
+        return NetworkMember.all(state).stream()
+                .anyMatch(vm -> vm.service() != NetworkMember.Service.OUT
+                        || (hasIngress && !vm.settings().http().isEmpty()));
+    }
+
+    /** The router stays if it still has work: VMs on this host, or published ports or routes of VMs on other hosts. */
     @Override
     public void close() {
         lane.shutdown();
@@ -539,8 +547,7 @@ public final class ClusterNetwork implements AutoCloseable {
             closed = true;
             reconciler.release();
             ClusterState state = stateCache.now();
-            boolean idle = reconciler.attached.isEmpty()
-                    && NetworkMember.all(state).stream().allMatch(vm -> vm.service() == NetworkMember.Service.OUT);
+            boolean idle = reconciler.attached.isEmpty() && !servesClients(state);
             if (started && (idle || !state.hosts().containsKey(host.id()))) {
                 removeRouter();
             }
