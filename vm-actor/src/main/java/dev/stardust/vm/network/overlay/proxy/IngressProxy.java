@@ -4,7 +4,6 @@ import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.vm.network.NetworkNamespace;
-import dev.stardust.vm.platform.Programs;
 import dev.stardust.vm.spec.network.NetworkException;
 import dev.stardust.vm.state.CertificateKeys;
 import dev.stardust.vm.state.RouterEntry;
@@ -114,7 +113,7 @@ public final class IngressProxy {
     }
 
     private void start(ProxyPlan plan) throws IOException {
-        Path program = Programs.find("haproxy")
+        Path program = ProxyProcess.program()
                 .orElseThrow(() -> new IOException(
                         "haproxy is missing. Install the package haproxy, and make sure that /usr/sbin is in PATH"));
         files.create();

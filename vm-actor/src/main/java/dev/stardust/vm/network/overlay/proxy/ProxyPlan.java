@@ -69,6 +69,11 @@ public record ProxyPlan(
             return RESERVED_RANGE | HexFormat.fromHexDigits(Sha256.of(deployment + " " + host + path), 0, 8) >>> 5;
         }
 
+        /** Returns {@code ADDRESS:PORT}. */
+        String target() {
+            return Subnet.text(address()) + ":" + port;
+        }
+
         private boolean isValid() {
             return isHost(host)
                     && HttpRoute.PATH.matcher(path).matches()
@@ -127,7 +132,7 @@ public record ProxyPlan(
             tables.get(Table.ROUTES)
                     .put(
                             route.host() + route.path() + (route.path().equals("/") ? "" : "/"),
-                            Subnet.text(route.address()) + ":" + route.port() + ":" + route.access());
+                            route.target() + ":" + route.access());
             if (route.preview() != null) {
                 route.preview().formerNames().forEach((former, name) -> {
                     if (isHost(former) && isHost(name)) {

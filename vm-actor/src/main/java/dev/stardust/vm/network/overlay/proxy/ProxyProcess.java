@@ -3,6 +3,7 @@ package dev.stardust.vm.network.overlay.proxy;
 import dev.stardust.vm.network.NetworkNamespace;
 import dev.stardust.vm.network.PidFile;
 import dev.stardust.vm.platform.FileTree;
+import dev.stardust.vm.platform.Programs;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
@@ -73,10 +74,21 @@ final class ProxyProcess {
         return PidFile.process(files.pid(), files.pid().toString());
     }
 
-    /** Returns whether HAProxy is running with the configuration of this version of Stardust. */
+    static Optional<Path> program() {
+        return Programs.find("haproxy");
+    }
+
+    /** Returns whether the installed HAProxy is running with the configuration of this version of Stardust. */
     boolean isCurrent() throws IOException {
         return PidFile.process(files.pid(), files.configuration(configuration()).toString())
+                .filter(process -> !wasUpdated(process))
                 .isPresent();
+    }
+
+    /** An update of the package, such as a security fix, restarts only the package's own service. */
+    private static boolean wasUpdated(ProcessHandle process) {
+        return process.info().command().orElse("").endsWith(" (deleted)")
+                && program().isPresent();
     }
 
     /**

@@ -6,10 +6,11 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * The responses to the requests of a route on this host, which HAProxy counts in a stick table under the route's port.
+ * The responses to the requests of a route on this host, which HAProxy counts in a stick table under the route's target.
  *
  * @param errors the responses with a status of 500 or more, including the proxy's own
  * @param buckets the responses that took up to each of {@link #BOUNDS_MS} and more than the bound before, and then the rest
@@ -20,7 +21,8 @@ public record RouteCounts(ProxyPlan.Route route, long errors, List<Long> buckets
     /** The first counter is for the errors. */
     static final int COUNTERS = BOUNDS_MS.size() + 2;
 
-    private static final Pattern NUMBER = Pattern.compile(" (?:key|gpc[0-9]+)=([0-9]+)");
+    private static final Pattern KEY = Pattern.compile(" key=(\\S+)");
+    private static final Pattern NUMBER = Pattern.compile(" gpc[0-9]+=([0-9]+)");
 
     public long requests() {
         return buckets.stream().mapToLong(Long::longValue).sum();
@@ -43,19 +45,20 @@ public record RouteCounts(ProxyPlan.Route route, long errors, List<Long> buckets
     }
 
     static List<RouteCounts> read(ControlSocket control, List<ProxyPlan.Route> routes) throws IOException {
-        Map<Long, List<Long>> byPort = new HashMap<>();
+        Map<String, List<Long>> byTarget = new HashMap<>();
         control.ask("show table ingress").lines().forEach(line -> {
             List<Long> numbers = NUMBER.matcher(line)
                     .results()
                     .map(number -> Long.valueOf(number.group(1)))
                     .toList();
-            if (numbers.size() == COUNTERS + 1) {
-                byPort.put(numbers.get(0), numbers.subList(1, numbers.size()));
+            Matcher key = KEY.matcher(line);
+            if (key.find() && numbers.size() == COUNTERS) {
+                byTarget.put(key.group(1), numbers);
             }
         });
         return routes.stream()
                 .map(route -> {
-                    List<Long> counters = byPort.getOrDefault((long) route.port(), Collections.nCopies(COUNTERS, 0L));
+                    List<Long> counters = byTarget.getOrDefault(route.target(), Collections.nCopies(COUNTERS, 0L));
                     return new RouteCounts(route, counters.get(0), counters.subList(1, COUNTERS));
                 })
                 .toList();

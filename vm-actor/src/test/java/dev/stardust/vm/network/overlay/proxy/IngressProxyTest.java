@@ -20,17 +20,24 @@ import dev.stardust.vm.state.CertificateEntry;
 import dev.stardust.vm.state.CertificateKeys;
 import dev.stardust.vm.state.RouteEntry;
 import dev.stardust.vm.state.RouterEntry;
+import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStreamReader;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Future;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -56,6 +63,7 @@ class IngressProxyTest {
 
     private final Netns router = new Netns("proxy");
     private final List<HttpServer> backends = new ArrayList<>();
+    private final Set<String> dropped = ConcurrentHashMap.newKeySet();
     private Path directory;
     private CertificateEntry certificate;
     private IngressProxy proxy;
@@ -79,7 +87,7 @@ class IngressProxyTest {
     private void startBackend(Route route) throws Exception {
         HttpServer backend = router.call(() -> HttpServer.create(new InetSocketAddress(route.port()), 0));
         backends.add(backend);
-        backend.createContext("/", IngressProxyTest::describe);
+        backend.createContext("/", this::describe);
         backend.start();
     }
 
@@ -114,11 +122,16 @@ class IngressProxyTest {
     }
 
     /** Responds with its port, the target, and the headers that curl does not send by itself. */
-    private static void describe(HttpExchange exchange) throws IOException {
+    private void describe(HttpExchange exchange) throws IOException {
         Map<String, String> headers = new TreeMap<>();
         exchange.getRequestHeaders()
                 .forEach((name, values) -> headers.put(name.toLowerCase(Locale.ROOT), String.join(" | ", values)));
         headers.keySet().removeAll(List.of("host", "accept", "user-agent", "content-length", "content-type"));
+        headers.remove("connection", "close");
+        if (headers.containsKey("drop") && dropped.add(headers.get("drop"))) {
+            exchange.close();
+            return;
+        }
         if (headers.containsKey("go")) {
             exchange.getResponseHeaders().add("Location", headers.get("go"));
         }
@@ -237,6 +250,42 @@ class IngressProxyTest {
     }
 
     @Test
+    void clientGetsNoTunnelForUncheckedRequests() {
+        assertTrue(redirect(
+                        SHOP,
+                        "--http1.1",
+                        "-X",
+                        "CONNECT",
+                        "--request-target",
+                        "shop.example.test:443",
+                        "-H",
+                        "Host: shop.example.test:443")
+                .startsWith("405"));
+        for (String protocol : List.of("websocket", "h2c", "websocket, H2C")) {
+            String seen = curl(
+                    SHOP,
+                    "--http1.1",
+                    "-H",
+                    "Connection: Upgrade",
+                    "-H",
+                    "Upgrade: " + protocol,
+                    "-H",
+                    "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==");
+            assertTrue(seen.startsWith("20000 "), seen);
+            assertEquals(protocol.equals("websocket"), seen.contains("upgrade="), seen);
+        }
+    }
+
+    @Test
+    void onlyARequestWithoutEffectsIsRepeatedIfTheGuestCloses() throws IOException {
+        assertEquals("20000 /", target(SHOP, "-H", "Drop: get"));
+        assertEquals("502", target(SHOP, "-H", "Drop: post", "-d", "body"));
+        assertEquals("502", target(PREVIEW, "-H", "Drop: preview", "-b", COOKIE, "-d", "body"));
+        assertEquals(Set.of("get", "post", "preview"), dropped);
+        assertEquals(List.of("2 1", "0 0", "1 1"), counts());
+    }
+
+    @Test
     void previewNeedsItsKeyWhichNeverReachesTheGuest() {
         assertEquals("403", target(PREVIEW));
         for (int i = 0; i < 10; i++) {
@@ -251,6 +300,10 @@ class IngressProxyTest {
         assertEquals("20002 /hook", target(PREVIEW + "/hook?stardust-key=secret", "-d", "body"));
         assertTrue(headers(PREVIEW, "Stardust-Key: secret").startsWith("{x-forwarded-for="));
         assertTrue(headers(PREVIEW, "Cookie: " + COOKIE).startsWith("{x-forwarded-for="));
+        assertFalse(headers(SHOP, "Stardust-Key: secret").contains("secret"));
+        assertTrue(headers(PREVIEW, "Cookie: a=1; " + COOKIE + "; " + COOKIE).startsWith("{x-forwarded-for="));
+        assertTrue(headers(PREVIEW, "Cookie: " + COOKIE, "Referer: " + PREVIEW + "/a?b&stardust-key=secret")
+                .startsWith("{referer=" + PREVIEW + "/a, x-"));
         for (String cookies : List.of("%s; a=1; b=2", "a=1; %s; b=2", "a=1; b=2; %s")) {
             String seen = headers(PREVIEW, "Cookie: " + cookies.replace("%s", COOKIE));
             assertTrue(seen.startsWith("{cookie=a=1; b=2, x-"), seen);
@@ -326,6 +379,42 @@ class IngressProxyTest {
     }
 
     @Test
+    void updatedProgramReplacesTheProxyAndAnIdleClientIsStillServed() throws Exception {
+        List<String> command = new ArrayList<>(PidFile.commandLine(Long.parseLong(pid())));
+        Path program =
+                Files.copy(Path.of(command.get(0)), onDisk.resolve("haproxy"), StandardCopyOption.COPY_ATTRIBUTES);
+        command.set(0, program.toString());
+        String first = pid();
+        command.addAll(List.of("-sf", first));
+        router.runner().run(command, "");
+        eventually(() -> assertFalse(PidFile.commandLine(Long.parseLong(first)).contains("-f")));
+        String old = pid();
+        serve(ROUTES, List.of("127.0.0.1"));
+        assertEquals(old, pid());
+
+        try (Socket client = router.call(() -> new Socket(InetAddress.getLoopbackAddress(), 80))) {
+            assertEquals("HTTP/1.1 200 OK", head(client));
+            Files.delete(program);
+            serve(ROUTES, List.of());
+            assertNotEquals(old, pid());
+            eventually(() -> assertFalse(router.run("ss -Htlnp").contains("pid=" + old + ",")));
+            assertEquals("HTTP/1.1 200 OK", head(client));
+        }
+        assertEquals("20001 /api", target(SHOP + "/api", "-d", "body"));
+    }
+
+    /** Sends a request as a trusted proxy, and returns the status line; null if the connection has closed. */
+    private static String head(Socket client) throws IOException {
+        String request = "HEAD / HTTP/1.1\r\nHost: shop.example.test\r\nX-Forwarded-Proto: https\r\n\r\n";
+        client.getOutputStream().write(request.getBytes(StandardCharsets.US_ASCII));
+        return new BufferedReader(new InputStreamReader(client.getInputStream(), StandardCharsets.US_ASCII))
+                .lines()
+                .takeWhile(line -> !line.isEmpty())
+                .reduce((status, header) -> status)
+                .orElse(null);
+    }
+
+    @Test
     void keysAreWrittenOnlyToMemory() throws IOException {
         proxy.close();
         IngressProxy.remove(directory.resolve("proxy"));
@@ -361,5 +450,8 @@ class IngressProxyTest {
         curl(SHOP, "-H", "Fail: yes");
         eventually(() -> assertEquals("", router.run("ss -Htn state established dport = :20000")));
         assertEquals(List.of("3 1", "1 0", "0 0"), counts());
+
+        serve(List.of(new Route("bank.example.test", "/", "bank", WEB.port(), null), API), List.of());
+        assertEquals(List.of("0 0", "1 0"), counts(), "a reused port starts at 0");
     }
 }
