@@ -205,7 +205,9 @@ class JvmCertificatesTest extends OnThreeHosts {
                 .refused(2, "HTTPS URL");
         user.type("ingress enable --internal --previews a/b.test").refused(2, "--previews");
         user.type("ingress enable --internal --trusted-proxy ::1").refused(2, "IPv4");
-        deploy("old", "ports: ['443:443']");
+        // Not on the cluster network, where the three hosts of this JVM would compete for the port.
+        user.with("deploy", "{name: old, vms: [{name: old, image: app, networks: [{ports: ['127.0.0.1:443:443']}]}]}")
+                .ok();
         user.type("ingress enable --internal").refused(4, "of deployment old publishes port 443");
     }
 

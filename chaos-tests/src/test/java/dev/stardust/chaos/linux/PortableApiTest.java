@@ -107,7 +107,8 @@ class PortableApiTest {
                         .replace("UPLOAD", upload));
         for (String path : api.uncheckedReads()) {
             // The other tests and soak tests of this class cover these routes.
-            if (!path.matches(".*/(stream|drain|drain-plan|backups)|/vms/.*/memory.*|/networks/.*|/nodes/.*/history")) {
+            if (!path.matches(
+                    ".*/(stream|drain|drain-plan|backups|authority)|/vms/.*/memory.*|/networks/.*|/nodes/.*/history")) {
                 api.ok("GET " + path.replaceAll("\\{\\w+}", "api"));
             }
         }
@@ -115,6 +116,7 @@ class PortableApiTest {
         api.send(412, api.request("GET", "/vms/api/memory", ""));
         api.send(404, api.request("GET", "/nodes/node-1/drain", ""));
         api.send(404, api.request("GET", "/networks/api", ""));
+        api.send(404, api.request("GET", "/ingress/authority", ""));
         api.send(401, api.request("GET", "/events/stream", "").setHeader("Authorization", "Bearer wrong"));
         api.send(400, api.request("GET", "/events/stream?after=nonsense", ""));
         api.send(413, api.request("POST", "/vms", " ".repeat((4 << 20) + 1)));

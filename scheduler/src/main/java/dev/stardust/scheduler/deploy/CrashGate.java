@@ -1,6 +1,7 @@
 package dev.stardust.scheduler.deploy;
 
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.vm.host.RunView;
 import dev.stardust.vm.host.VmReply;
 import dev.stardust.vm.host.VmState;
 import dev.stardust.vm.host.VmView;
@@ -67,9 +68,10 @@ public final class CrashGate implements VmWatch.Gate {
             return Optional.empty();
         }
         // A long run resets the count, but the target of a move knows only the crashes since the move.
-        if (view.restarts() > earlierRestarts
-                || (hasMoved && view.run() != null && view.run().after() != null)) {
-            return failed("it exited, and its restart policy has started it again");
+        RunView.Crash crash = view.run() == null ? null : view.run().after();
+        if (view.restarts() > earlierRestarts || (hasMoved && crash != null)) {
+            return failed("it exited, and its restart policy has started it again"
+                    + (crash == null ? "" : ": " + crash.reason()));
         }
         if (!StartGate.applies(vm.spec())
                 || view.in(VmState.PAUSED, VmState.SLEEPING)

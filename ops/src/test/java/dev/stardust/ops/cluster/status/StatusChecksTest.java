@@ -41,6 +41,10 @@ class StatusChecksTest {
             "/usage",
             "{'warnings':[]}"));
 
+    StatusChecksTest() {
+        responses.put("/ingress", "{'problems':[]}");
+    }
+
     private List<Finding> problems() {
         StatusChecks.Api api = new StatusChecks.Api() {
             @Override
@@ -82,6 +86,7 @@ class StatusChecksTest {
             /deployments | [{'name':'d','state':'degraded','cause':'halted'}] | d is degraded: halted
             /deployments | [{'name':'d','status':'halted'}] | not checked: the node is too old
             /volumes | [{'name':'v','copies':{'state':'degraded','reason':'b is dead'}}] | b is dead
+            /ingress | {'problems':[{'message':'a.test expires','fix':'renew'}]} | a.test expires
             /tiers | {'hosts':[{'name':'a','problem':'','tiers':[{'tier':'l4','problem':'denied'}]}]} | l4 of a: denied
             /cluster/buckets | [{'name':'s3://b','problem':'denied'}] | s3://b: denied
             /cluster/encryption | {'state':'converting','hosts':[]} | not finished
