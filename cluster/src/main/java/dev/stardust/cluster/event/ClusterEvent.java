@@ -6,7 +6,8 @@ import com.fasterxml.jackson.annotation.JsonInclude;
  * An event in a host's event log, as {@code stardust events} shows it.
  *
  * @param number the sequence number on its host
- * @param kind {@code vm}, {@code deployment}, {@code host}, {@code cluster} or {@code request}
+ * @param kind {@code vm}, {@code deployment}, {@code volume}, {@code ingress}, {@code host}, {@code cluster} or
+ *     {@code request}
  * @param name the name of the object that the event is about, or empty
  * @param by who requested the action, or empty
  * @param vmId the id of the VM that the event is about, or null

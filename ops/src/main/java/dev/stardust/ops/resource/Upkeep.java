@@ -90,7 +90,6 @@ public final class Upkeep {
      * One entry in a host's event log.
      *
      * @param time in ISO 8601 format, by the clock of that host
-     * @param kind {@code vm}, {@code deployment}, {@code host}, {@code cluster} or {@code request}
      * @param by the user name that the client sent, and the client's address; or empty
      * @param vmId the id of the VM that the event is about; missing if unknown
      * @param earlierVm true if the event is about a removed VM whose name another VM has now; else missing
@@ -98,7 +97,7 @@ public final class Upkeep {
     public record Event(
             String time,
             String host,
-            @OneOf({"vm", "deployment", "host", "cluster", "request"}) String kind,
+            @OneOf({"vm", "deployment", "volume", "ingress", "host", "cluster", "request"}) String kind,
             String name,
             String text,
             String by,
