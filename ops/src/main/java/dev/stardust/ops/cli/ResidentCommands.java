@@ -13,8 +13,8 @@ final class ResidentCommands {
     static final Set<String> ALL = Set.of(
             """
             attach, audit, balloon, base, clone, commit, deploy, deployment, device, df, drain, events, exec, explain, gc, help,
-            inspect, job, kill, logs, memory, migrate, network, pause, plan, port, prune, ps, rebalance, reset, restart, rm, run,
-            sleep, start, stats, stop, tier, top, unpause, update, validate, wait, wake, whoami,
+            ingress, inspect, job, kill, logs, memory, migrate, network, pause, plan, port, prune, ps, rebalance, reset, restart,
+            rm, run, sleep, start, stats, stop, tier, top, unpause, update, validate, wait, wake, whoami,
             cluster backup, cluster backups, cluster buckets, cluster check, cluster restore, cluster set, cluster status,
             image history, image ls, image pull, image rm, image tag,
             kernel ls, kernel rm, kernel set, kernel set-default,

@@ -26,6 +26,7 @@ class ResidentCommandsTest {
     @CsvSource({
         "ps, true",
         "images, true",
+        "ingress ls, true",
         "node start --help, true",
         "node start, false",
         "cp a b:c, false",
