@@ -148,13 +148,11 @@ class IngressTest {
                     assertConnectionsSurvive(hosts, client, browser, List.of(load, socket));
                 }
                 hosts.typeOn("node-1", "cluster secure");
+                // A handshake needs traffic, and the load from node-2 may reach only one other host.
                 eventually(
-                        "the tunnel is encrypted",
-                        () -> hosts.on("node-2", IN_ROUTER + "wg show all latest-handshakes")
-                                        .lines()
-                                        .filter(line -> !line.endsWith("\t0"))
-                                        .count()
-                                == 2);
+                        "the tunnel is encrypted", () -> hosts.on("node-2", IN_ROUTER + "wg show all latest-handshakes")
+                                .lines()
+                                .anyMatch(line -> !line.endsWith("\t0")));
                 assertGuestsSeeTheClient(hosts, client, "new");
                 assertTokenCannotClaimAForeignName(hosts);
                 LocalCluster.killNode(hosts.member("node-2"));
