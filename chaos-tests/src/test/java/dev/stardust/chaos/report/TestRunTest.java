@@ -159,6 +159,41 @@ class TestRunTest {
     }
 
     @Test
+    void progressPrintsEachFailureOnceAndRepeatsItsName() throws IOException {
+        Files.writeString(
+                Files.createDirectory(project.resolve("scripts")).resolve("test-times.txt"), "90 a.VmmTest\n");
+        Files.writeString(
+                project.resolve("m/target/surefire-reports/good.txt"),
+                """
+                Tests run: 9, Failures: 1, Errors: 2, Skipped: 0, Time elapsed: 2 s <<< FAILURE! -- in dev.stardust.a.GoodTest
+                dev.stardust.a.GoodTest.eachWorks(int)[2] -- Time elapsed: 1 s <<< FAILURE!
+                org.opentest4j.AssertionFailedError:\s
+                first line
+                second line
+                \tat org.junit.jupiter.api.Assertions.assertTrue(Assertions.java:191)
+
+                dev.stardust.a.GoodTest.works -- Time elapsed: 1 s <<< ERROR!
+                java.util.concurrent.TimeoutException
+                \tat dev.stardust.a.GoodTest.works(GoodTest.java:9)
+
+                dev.stardust.a.GoodTest -- Time elapsed: 2 s <<< ERROR!
+                java.io.IOException: cannot stop
+                """);
+        List<String> command = List.of(Cli.home() + "/scripts/test-progress.sh", project.toString(), "130");
+        String progress = "stardust: 0% done after 2 min; 9 tests have run, 3 failed"
+                + " (GoodTest.eachWorks(int)[2], GoodTest.works, GoodTest)\n";
+        assertEquals(
+                """
+                stardust: failed: GoodTest.eachWorks(int)[2]: org.opentest4j.AssertionFailedError: first line
+                stardust: failed: GoodTest.works: java.util.concurrent.TimeoutException
+                stardust: failed: GoodTest: java.io.IOException: cannot stop
+                """
+                        + progress,
+                External.run(60, command));
+        assertEquals(progress, External.run(60, command));
+    }
+
+    @Test
     void aDamagedReportIsNamed() throws IOException {
         report("TEST-cut.xml", "<testcase name=");
         IOException damaged = assertThrows(IOException.class, () -> judge(false));
