@@ -47,7 +47,7 @@
             <id>default-test</id>
             <configuration>
               <excludedGroups>alone,linux,linux-portable,${excludedGroups}</excludedGroups>
-              <!-- The same on every host, and the long DemoTest starts early. -->
+              <!-- The same on every host, and the long test of the demo starts early. -->
               <runOrder>alphabetical</runOrder>
             </configuration>
           </execution>

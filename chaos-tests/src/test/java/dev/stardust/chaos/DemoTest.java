@@ -37,18 +37,19 @@ import org.junit.jupiter.api.io.TempDir;
  * Runs the demo as a user does. Then violates some of the demo's checks on the kept cluster, and expects them to
  * fail. Reversible faults are undone; the others come last.
  */
+@Tag("soak")
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class DemoTest {
     private static final String DIGESTS = "every guest read its whole disk";
     private static final String RUNS_ONCE = "every VM that should be running runs exactly once";
     private static final String CHECKS = "the guests' own checks";
     private static final String DISK_KEPT = "the migrated guest's disk writes";
-    private static final int CLAIMS = 13;
+    static final int CLAIMS = 13;
 
     /** Only root gets the cluster network, and its claims. */
     private static final int CLAIMS_OF_LINUX = System.getProperty("user.name").equals("root") ? 6 : 4;
 
-    private static final int DEMO_TIMEOUT_S = 900;
+    static final int DEMO_TIMEOUT_S = 900;
     private static final int TIMEOUT_MS = 30_000;
     private static final long MIB = 1 << 20;
 
@@ -114,7 +115,6 @@ class DemoTest {
 
     @Test
     @Order(2)
-    @Tag("soak")
     void detectsAnImageThatDiffersFromWhatGuestsRead() throws IOException {
         Path image = directory.resolve("image-copy");
         Files.copy(Path.of(expected.image()), image);
@@ -130,7 +130,6 @@ class DemoTest {
 
     @Test
     @Order(2)
-    @Tag("soak")
     void detectsAVmThatRunsTwice() throws IOException {
         Process second = FakeWorker.start(vmOn(from), restarted.data());
         try {
@@ -142,7 +141,6 @@ class DemoTest {
 
     @Test
     @Order(3)
-    @Tag("soak")
     void guestDetectsCorruptedMemory() throws IOException {
         String vm = vmOn(from);
         int pid = LocalCluster.workerProcesses(from).get(0).pid();
@@ -155,7 +153,6 @@ class DemoTest {
 
     @Test
     @Order(4)
-    @Tag("soak")
     void migratedGuestDetectsACorruptedDisk() throws IOException {
         Path delta =
                 restarted.data().resolve("vms").resolve(expected.migrated()).resolve("disk-0.delta");
@@ -174,7 +171,6 @@ class DemoTest {
 
     @Test
     @Order(5)
-    @Tag("soak")
     void aDemoThatIsInterruptedLeavesNothing() throws IOException, InterruptedException {
         cluster.close();
         Path gone = directory.resolve("interrupted");

@@ -23,6 +23,7 @@ import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Shrinks a cluster to one host, which must then have the images and VMs of the others. */
+@Tag("soak")
 @Timeout(600)
 class HostRemovalTest {
     private static final int LIMIT_MS = 120_000;
@@ -63,7 +64,6 @@ class HostRemovalTest {
     }
 
     @Test
-    @Tag("soak")
     @Tag("alone")
     void dataAndVmsSurviveDrainLeaveAndRemovalOfHosts(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path directory)
             throws Exception {
@@ -142,7 +142,6 @@ class HostRemovalTest {
     }
 
     @Test
-    @Tag("soak")
     @Tag("alone")
     void hostAddedAfterTheBackupSurvivesARestore(@TempDir(cleanup = CleanupMode.ON_SUCCESS) Path directory)
             throws Exception {

@@ -25,6 +25,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Kills the source node during a migration. Afterwards the VM must have one owner, one running guest and intact data.
  * {@code soak kills} kills every participant ten times.
  */
+@Tag("soak")
 @Tag("alone")
 class MigrationKillTest {
     private static final long SEED = Long.getLong("chaos.seed", System.nanoTime() & 0xffff_ffffL);

@@ -40,6 +40,7 @@ import org.junit.jupiter.api.io.TempDir;
  * Sends random pairs of commands to one VM at the same time, and compares each outcome with {@link PairModel}. The seed
  * determines the commands, their initial states and their offsets, but not which command wins a race.
  */
+@Tag("soak")
 class OperationPairsTest {
     private static final String VM = "pair";
     private static final String FIRST_SNAPSHOT = "first";
@@ -86,7 +87,6 @@ class OperationPairsTest {
     }
 
     @Test
-    @Tag("soak")
     @Timeout(1500)
     void manyPairsEndAsTheModelAllows() throws Exception {
         long seed = Long.getLong("stardust.pairs.seed", System.nanoTime());
@@ -95,7 +95,6 @@ class OperationPairsTest {
     }
 
     @Test
-    @Tag("soak")
     @Timeout(600)
     void vmThatIsWokenAsItsMigrationBeginsStaysAwake() throws Exception {
         List<Pair> pairs = new ArrayList<>();
@@ -108,7 +107,6 @@ class OperationPairsTest {
     }
 
     @Test
-    @Tag("soak")
     @Timeout(600)
     void vmThatIsStartedAsItsMoveBeginsDoesNotFail() throws Exception {
         List<Pair> pairs = new ArrayList<>();

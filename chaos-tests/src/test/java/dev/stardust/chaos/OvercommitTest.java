@@ -183,6 +183,7 @@ class OvercommitTest {
     }
 
     @Test
+    @Tag("soak")
     void guestsThatFillTwiceTheNodesMemoryAllKeepTheirData() throws Exception {
         operator.out("cluster set overcommit on");
         List<String> names = List.of("fill-1", "fill-2", "fill-3", "fill-4");

@@ -16,6 +16,7 @@ import java.util.concurrent.Future;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.Timeout;
@@ -126,6 +127,7 @@ class ContainerSurgeTest {
     }
 
     @Test
+    @Tag("soak")
     void theContainerKeepsRunningIfItsExtraReplicaIsUnhealthyOrTheDrainIsCancelled() throws Exception {
         deployChecked(10_000);
         user.out("drain node-3");
@@ -166,6 +168,7 @@ class ContainerSurgeTest {
     }
 
     @Test
+    @Tag("soak")
     void aRebalanceRestartsContainersOnlyWithPermissionAndReportsACrash() throws Exception {
         deploy(service("web", "count: 2, updateConfig: {healthyS: 0}"));
         String plan = user.out("rebalance --dry-run");
@@ -189,6 +192,7 @@ class ContainerSurgeTest {
     }
 
     @Test
+    @Tag("soak")
     void onlyReplicatedServicesWithoutWritableDataGetExtraReplicas() throws Exception {
         user.out("volume create site --host node-3");
         deploy(

@@ -4,6 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Runs the {@link DriverContract} on fake guests, and checks the faults that only they can play. */
@@ -16,6 +17,7 @@ class FakeDriverTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void aGuestThatBootsTooSlowlyMissesTheDeadlineOfAnUpdate() throws Exception {
         String file = "name: slow\nupdate: {healthyS: 0, deadlineS: %d, rollback: false}\nvms: [{" + VM
                 + "name: web, cmdline: boot_ms=%d}]";
@@ -27,6 +29,7 @@ class FakeDriverTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void aKilledWorkerLosesOnlyUnflushedFiles() throws Exception {
         user.out(RUN + "db --restart on-failure app");
         shell("db", "echo flushed >/note; sync; echo unflushed >/note");

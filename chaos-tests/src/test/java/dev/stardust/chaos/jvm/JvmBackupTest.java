@@ -18,6 +18,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.UUID;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -42,6 +43,7 @@ class JvmBackupTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void aBackupIsIncompleteUntilEachWritableBindIsExcluded(@TempDir Path directory) throws Exception {
         String url = newUrl();
         String backUp = "cluster backup --to " + url;

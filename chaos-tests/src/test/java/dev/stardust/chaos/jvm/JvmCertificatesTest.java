@@ -274,6 +274,7 @@ class JvmCertificatesTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void aBackupRestoresTheSettingsTheCaAndTheCertificates() throws Exception {
         String url = backUp();
         Map<String, CertificateEntry> saved = certificates(cluster);

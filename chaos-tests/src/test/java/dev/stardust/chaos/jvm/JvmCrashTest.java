@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
 import java.util.List;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -73,6 +74,7 @@ class JvmCrashTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void aDeployAcceptsTheCrashLoopOfAnExistingServiceOnlyIfItsDependencyRestartsToo() throws Exception {
         deploy("", 1, 1).ok();
         shell("web-2", "echo stale lock >/lock; sync");

@@ -134,6 +134,7 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
 
     /** The clone boots without the unsynced file that its health check reads, so it cannot finish before the signal. */
     @Test
+    @Tag("soak")
     void anInterruptedCloneSaysThatItContinues() throws Exception {
         String file = shop("old", "")
                 .replace("dependsOn: [db]", "dependsOn: {db: healthy}")
@@ -164,6 +165,7 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void theDependentsOfAnInterruptedJobWaitForIt() throws Exception {
         String file = "name: shop\nvms:\n"
                 + "- {name: db, " + VM + "}\n"
@@ -246,6 +248,7 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void aRestoreUndoesTheRenamingOfAServiceWithAVolume() throws Exception {
         deployWithData("");
         user.out("deployment snapshot shop");
@@ -264,6 +267,7 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
     /** A new deployment gets new anonymous volumes, whose names differ from those in the snapshot. */
     @ParameterizedTest
     @ValueSource(strings = {"", " --no-memory"})
+    @Tag("soak")
     void aRemovedDeploymentGetsItsAnonymousVolumesBack(String option) throws Exception {
         String file = "name: shop\nprefix: true\nx-anonymous-volumes: [cache]\nvms: [{name: db, " + VM
                 + "volumes: [{name: cache, path: /data, size: 16MiB}]}]";
@@ -284,6 +288,7 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void aSleepingVmSleepsAgain() throws Exception {
         deployWithData("");
         user.out("sleep db");
@@ -309,6 +314,7 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void aJobThatStartsDuringASnapshotDoesNotFailIt() throws Exception {
         deployWithData("- {name: job, " + VM + on("node-1") + ", command: [sleep, '9999'], schedule: '@monthly'}\n");
         Future<String> snapshot;
@@ -332,6 +338,7 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void aBackupKeepsSnapshotsAndClones(@TempDir Path directory) throws Exception {
         deployWithData("");
         user.out("deployment clone shop pr");
@@ -355,6 +362,7 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void aRestoreFromABackupWaitsForAnInterruptedJobAndItsFileStillDeploys() throws Exception {
         String file = "name: shop\nprefix: true\nx-anonymous-volumes: [cache]\nvms:\n"
                 + "- {name: schema, " + VM + "job: true, command: [sh, -c, 'wait-for /go; rm /go']}\n"
@@ -395,6 +403,7 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
     /** The leader is also the host of the database, which the next leader must start elsewhere. */
     @ParameterizedTest
     @EnumSource(names = {"RESETTING", "STARTING"})
+    @Tag("soak")
     void theNextLeaderFinishesARestore(RestoreEntry.Phase phase) throws Exception {
         assertRestoreSurvives("node-2", phase);
     }
@@ -432,6 +441,7 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void aRestoreIsRepeatedIfANodesRestartCostsAVmItsMemory() throws Exception {
         deployWithData("");
         user.out("deployment snapshot shop");
@@ -447,16 +457,12 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
         assertEquals("first\ncached\n", shell("db", "cat /data/row; cat /data/cache"));
     }
 
-    @Test
-    void theLossOfTheLeaderAtTheBarrierLeavesNothingPaused() throws Exception {
-        aLostHostLeavesNothingPaused("node-2", BaseExport.HOLD);
-    }
-
     /** The database's host is lost while the web server is at a step of its snapshot. */
     @Tag("soak")
     @ParameterizedTest
     @CsvSource({
         "node-2," + BaseExport.AHEAD,
+        "node-2," + BaseExport.HOLD,
         "node-2," + BaseExport.MOMENT,
         "node-2," + BaseExport.DONE,
         "node-1," + BaseExport.AHEAD,

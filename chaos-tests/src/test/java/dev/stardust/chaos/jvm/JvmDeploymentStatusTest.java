@@ -21,6 +21,7 @@ import java.util.UUID;
 import java.util.concurrent.Future;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Takes a service down in each possible way, and checks that the CLI, the API, the dashboard, doctor and the metrics agree. */
@@ -128,6 +129,7 @@ class JvmDeploymentStatusTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void aServiceThatExitsWithZeroIsDown() throws Exception {
         deploy(WEB, entry("db", "true", "")).ok();
         assertStatus("failed", "db has exited");
@@ -136,6 +138,7 @@ class JvmDeploymentStatusTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void aCrashLoopIsDownAlsoBetweenItsCrashes() throws Exception {
         deploy(entry("db", "sleep 3; exit 3", "restart: always, " + on("node-1")));
         eventually(() -> {
@@ -171,6 +174,7 @@ class JvmDeploymentStatusTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void aSilentHostDegrades() throws Exception {
         deploy(WEB, entry("db", IDLE, on("node-3"))).ok();
         cluster.crashNode("node-3");
@@ -186,6 +190,7 @@ class JvmDeploymentStatusTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void aServiceThatADrainOrAHostsShutdownHasStoppedIsDown() throws Exception {
         deploy(WEB, entry("db", IDLE, "restart: always, placement: {require: {rack: node-3}}"))
                 .ok();
@@ -207,6 +212,7 @@ class JvmDeploymentStatusTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void aRolledBackOrHaltedUpdateDegradesUntilTheNextDeploy() throws Exception {
         String good = entry("web", IDLE, "count: 2");
         String bad = entry("web", "exit 3", "count: 2");
@@ -269,6 +275,7 @@ class JvmDeploymentStatusTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void aScheduledJobDegradesWhileItFailsOrIsOverdue() throws Exception {
         deploy(WEB, entry("report", "exit 3", YEARLY)).ok();
         assertStatus("ready", "");
@@ -323,6 +330,7 @@ class JvmDeploymentStatusTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void stoppedSleepingAndSurplusVmsHaveNotCrashed() throws Exception {
         deploy(entry("web", IDLE, "count: 2"), entry("db", IDLE, "")).ok();
         user.out("deployment scale app web=1");

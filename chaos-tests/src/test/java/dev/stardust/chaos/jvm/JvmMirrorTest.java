@@ -26,6 +26,7 @@ import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Future;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Checks that replicated volumes and disks have their copies after each command and each fault. */
@@ -84,6 +85,7 @@ class JvmMirrorTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void everyCommandLeavesAVolumeWithAllItsCopies() throws Exception {
         runOn("node-2", "");
         user.out("volume snapshot rows --name first");
@@ -126,6 +128,7 @@ class JvmMirrorTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void aVolumeGrowsOnTheCopiesThatItHasAndKeepsItsSizeInAFailover() throws Exception {
         runOn("node-2", "");
         List<MirrorEntry.Copy> copies = mirror().copies();
@@ -200,6 +203,7 @@ class JvmMirrorTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void aStaleCopyIsRepairedBeforeItsHostStartsTheVm() throws Exception {
         runOn("node-2", " --restart always");
         user.out("stop db");
@@ -318,6 +322,7 @@ class JvmMirrorTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void aVmFailsOverOnceItHasRestartedWithItsNewlyReplicatedVolume() throws Exception {
         user.out("volume create rows --size 16MiB --host node-2");
         user.out(RUN + "db --restart always" + MOUNT);
@@ -362,6 +367,7 @@ class JvmMirrorTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void aVmWhoseCopyIsLostRestartsWithTheDataOfAStandby() throws Exception {
         runOn("node-2", " --restart always");
         String lost = mirror().primary();
@@ -392,6 +398,7 @@ class JvmMirrorTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void anEmptyVolumeSurvivesItsHost() throws Exception {
         user.out("volume create rows --durability replicated --size 16MiB --host node-2");
         awaitState("healthy");
@@ -417,6 +424,7 @@ class JvmMirrorTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void aNewVolumeDoesNotInheritTheCopyOfARemovedOne() throws Exception {
         runOn("node-2", "");
         user.out("rm --force db");

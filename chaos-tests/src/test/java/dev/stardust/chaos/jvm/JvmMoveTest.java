@@ -24,6 +24,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Moves three VMs that share a volume from node-3 to node-1. The leader is node-2, which also receives the requests. */
@@ -104,6 +105,7 @@ class JvmMoveTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void aLeaderThatDiesBeforeItStartsAMigrationLeavesNoReservation() throws Exception {
         // The leader reserves the target, and then waits for a garbage collection in a guest that is still booting.
         String solo = "name: solo, cmdline: boot_ms=300000, gc: {before: [migration]}, " + PREFERS_HOME;
@@ -124,6 +126,7 @@ class JvmMoveTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void aHostThatDiesDuringAMigrationKeepsNoCopyOfTheVolume() throws Exception {
         String writer = "name: writer, volumes: [{name: own, path: /own, size: 64MiB}], " + PREFERS_HOME;
         user.with("deploy", "name: writer\nvms: [{" + VM + writer + "}]").ok();
@@ -173,6 +176,7 @@ class JvmMoveTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void rebalanceReportsAMoveInProgress() throws Exception {
         try (Breakpoint target = cluster.breakAt("node-1", Breakpoint.CREATE)) {
             post("/vms/x/migrate", Map.of("to", "node-1"));
@@ -184,12 +188,14 @@ class JvmMoveTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void aNewLeaderContinuesADrain() throws Exception {
         loseLeaderDuringFirstMigration(() -> post("/nodes/node-3/drain", Map.of()));
         assertGroupArrives();
     }
 
     @Test
+    @Tag("soak")
     void aNewLeaderContinuesARequestedRebalance() throws Exception {
         preferTarget();
         loseLeaderDuringFirstMigration(() -> post("/rebalance", Map.of()));
@@ -198,6 +204,7 @@ class JvmMoveTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void aNewLeaderContinuesAnAutomaticRebalance() throws Exception {
         preferTarget();
         user.out("cluster set rebalance-after 1");

@@ -8,6 +8,7 @@ import java.nio.file.Files;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Checks which writes survive the loss of a host. */
@@ -39,6 +40,7 @@ class JvmReplicationTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void aFailoverLosesOnlyTheWritesThatTheUserHasGivenUp() throws Exception {
         String vms = Stream.of("name: kept", "name: disposable, restartFrom: image", "name: local, durability: local")
                 .map(vm -> "{" + VM + vm + ", restart: always, " + on("node-3") + "}")
@@ -69,6 +71,7 @@ class JvmReplicationTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void aVmThatStartedWithoutCopiesGetsThemAtItsNextStart() throws Exception {
         String file = "name: late\nvms: [{" + VM + "name: db, restart: always, " + on("node-2") + "%s}]";
         user.with("deploy", file.formatted(", restartFrom: image")).ok();

@@ -8,6 +8,7 @@ import dev.stardust.chaos.Cli;
 import java.util.List;
 import java.util.concurrent.Future;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Checks the rules of rolling updates through the CLI. Each guest appends its version to a file at each boot. */
@@ -113,6 +114,7 @@ class JvmRolloutTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void aRollbackReturnsAVolumeFromASurplusVmToItsReplica() throws Exception {
         String file =
                 """

@@ -22,6 +22,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.Future;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Checks through the CLI what a deploy reports about its services, and how everyday changes treat their data. */
@@ -89,6 +90,7 @@ class JvmServiceTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void waitingEndsOnlyWhenAllServicesAreHealthyTogether() throws Exception {
         String slow = entry("slow", IDLE, "health: {command: [cat, /ready], intervalS: 1, retries: 1000}");
         String early = entry("early", "sleep 7; exit 3", "");
@@ -160,6 +162,7 @@ class JvmServiceTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void aRollbackRestoresAnImageThatHasLostItsName() throws Exception {
         String web = entry("web", IDLE, "freshDisk: true").replace(JvmCluster.LINUX + ",", "release,");
         String first = importRelease("1");
@@ -236,6 +239,7 @@ class JvmServiceTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void theFirstReplicaKeepsTheDataOfTheSingleVmAndBack() throws Exception {
         String data =
                 "pruneReplicas: true, recreate: true, volumes: [{name: data, path: /data, size: 16MiB, durability: replicated}]";

@@ -13,11 +13,13 @@ import java.util.concurrent.Future;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Checks moves, drains and failovers when a host has no copy of a volume. The VM is on node-2, and its standbys on node-3 and node-4. */
+@Tag("soak")
 class JvmStandbyTest extends OnThreeHosts {
     private static final String MOUNT = " -v rows:/data " + JvmCluster.LINUX + " sleep 100000";
     private static final int DATA_MIB = 24;

@@ -11,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Checks through the CLI which volumes the VMs of deployments get, and how they take turns on them. */
@@ -43,6 +44,7 @@ class JvmVolumeTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void aJobTakesTurnsWithItsServicesWhichStillMoveAndFailOver() throws Exception {
         deployShop("", PREPARE).ok();
         shell("db", "echo row >/data/row");
@@ -133,6 +135,7 @@ class JvmVolumeTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void aNewDeploymentGetsOnlyItsOwnNamedVolumesBack() throws Exception {
         compose("shop", "test-data", 1);
         assertEquals("aa", append("shop-db", "a"));

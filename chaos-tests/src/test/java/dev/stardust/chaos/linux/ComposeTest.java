@@ -168,6 +168,13 @@ class ComposeTest {
         assertTrue(run("convert").ok().out().contains("name: db.var-cache\n"));
 
         assertBoundDirectoryBecomesASharedVolume();
+    }
+
+    @Test
+    @Tag("soak")
+    void filesKeepTheirWritesAndTheirOwners(NetworkHosts hosts) throws Exception {
+        begin(hosts);
+        Sqlite.loadImage(user);
         assertARollbackLeavesAKeptFileAlone();
         assertWritesToACopyAreNotDiscarded();
         OwnedFiles.assertKept(user, cli, directory);

@@ -22,6 +22,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.MethodOrderer;
 import org.junit.jupiter.api.Order;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestMethodOrder;
@@ -167,6 +168,7 @@ class DashboardClusterTest {
 
     @Test
     @Order(5)
+    @Tag("soak")
     void aCrashedVmDoesNotLookStopped() throws Exception {
         admin.out(RUN + "quiet " + JvmCluster.LINUX);
         admin.out("stop quiet");
@@ -187,6 +189,7 @@ class DashboardClusterTest {
 
     @Test
     @Order(6)
+    @Tag("soak")
     void aDeadHostIsOneProblemWithItsEffectsAndItsRemedy() throws Exception {
         admin.out("node label node-3 rack=last");
         String vm = "{image: app, memory: 128MiB, networks: [], placement: {prefer: {rack: last}}, name: %s}";

@@ -139,6 +139,7 @@ class DashboardDeploymentTest {
     }
 
     @Test
+    @Tag("soak")
     void editThatWasRolledBackIsProtectedFromAReload() throws Exception {
         admin.with("deploy", APP + "update: {healthyS: 10}").ok();
         user.go("deployments/app/file");
@@ -183,6 +184,7 @@ class DashboardDeploymentTest {
     }
 
     @Test
+    @Tag("soak")
     void editAfterAScaleKeepsTheCountsAndSurvivesOtherPages() throws Exception {
         admin.with("deploy", APP).ok();
         admin.out("deployment scale app worker=0");
@@ -254,6 +256,7 @@ class DashboardDeploymentTest {
     }
 
     @Test
+    @Tag("soak")
     void snapshotsKeepTheirScheduleAndOutliveTheirDeployment() throws Exception {
         admin.with("deploy --name shop", COMPOSE.formatted("app")).ok();
         shell("shop-db", "echo saved > /data/file; sync");
@@ -306,6 +309,7 @@ class DashboardDeploymentTest {
     }
 
     @Test
+    @Tag("soak")
     void rollbackStatesThatItErasesTheRoot() throws Exception {
         admin.with("deploy --name shop", COMPOSE.formatted("app")).ok();
         admin.with("deploy --name shop", COMPOSE.formatted("next")).ok();
@@ -327,6 +331,7 @@ class DashboardDeploymentTest {
     }
 
     @Test
+    @Tag("soak")
     void stopStatesWhetherTheVmIsRemoved() throws Exception {
         admin.out(RUN + "lasting app sleep 9999");
         admin.out(RUN + "passing --rm app sleep 9999");
@@ -347,6 +352,7 @@ class DashboardDeploymentTest {
     }
 
     @Test
+    @Tag("soak")
     void removalAsksAgainIfItWouldDeleteMoreThanItHasShown() throws Exception {
         admin.with("deploy --name shop", COMPOSE.formatted("app")).ok();
         user.go("deployments/shop");

@@ -15,8 +15,10 @@ import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.demo.LocalCluster;
 import dev.stardust.ops.cli.demo.LocalCluster.Member;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -93,7 +95,6 @@ class DashboardTest {
         user.go("");
     }
 
-    /** Runs before the test that kills nodes. */
     @Test
     @Order(1)
     void containerIsNotOfferedALiveMigration() throws Exception {
@@ -158,7 +159,13 @@ class DashboardTest {
         }
         page.open(link);
         page.await(".notice", "already used");
-        assertRelayAndRecovery();
+        Process relay = startRelay();
+        try {
+            openRelay(relay);
+            page.await(tile("app-shell"), "");
+        } finally {
+            relay.destroyForcibly().waitFor();
+        }
     }
 
     private void deploy() {
@@ -359,11 +366,11 @@ class DashboardTest {
         user.assertSound();
     }
 
-    /** The page is served by a node that then loses its majority, stops, and returns. */
-    private void assertRelayAndRecovery() throws Exception {
+    private Process startRelay() throws IOException {
         Member first = admin.at();
-        Path token = Files.copy(cluster.nodes().tokenFile(), first.data().resolve("copied-token"));
-        Process relay = new ProcessBuilder(Cli.command(
+        Path token = Files.copy(
+                cluster.nodes().tokenFile(), first.data().resolve("copied-token"), StandardCopyOption.REPLACE_EXISTING);
+        return new ProcessBuilder(Cli.command(
                         List.of(),
                         "ui",
                         "--no-open",
@@ -373,19 +380,35 @@ class DashboardTest {
                         token.toString()))
                 .redirectError(ProcessBuilder.Redirect.INHERIT)
                 .start();
-        try {
-            String relayed = relay.inputReader().readLine();
-            assertTrue(relayed.startsWith("http://127.0.0.1:") && !relayed.contains(":" + first.portBase()), relayed);
-            page.open(relayed);
-            page.await(".account", "Live from node-1");
+    }
 
+    private void openRelay(Process relay) throws IOException {
+        String relayed = relay.inputReader().readLine();
+        assertTrue(
+                relayed.startsWith("http://127.0.0.1:")
+                        && !relayed.contains(":" + admin.at().portBase()),
+                relayed);
+        page.open(relayed);
+        page.await(".account", "Live from node-1");
+    }
+
+    @Test
+    @Order(3)
+    @Tag("soak")
+    void thePageRecoversAfterItsNodeLosesItsMajorityStopsAndReturns() throws Exception {
+        Member first = admin.at();
+        admin.out("run --name shown --memory 32MiB --args rate_mibs=0");
+        Process relay = startRelay();
+        try {
+            openRelay(relay);
+            page.await(tile("shown"), "");
             LocalCluster.killNode(cluster.nodes().member("node-2"));
             LocalCluster.killNode(cluster.nodes().member("node-3"));
             page.await("[data-connection=no-majority]", "cannot reach a majority");
             page.await("[data-connection=no-majority]", "probably node-2, node-3");
             LocalCluster.killNode(first);
             page.await("[data-connection=unreachable]", "does not respond");
-            assertTrue(page.has(tile("app-shell"), ""));
+            assertTrue(page.has(tile("shown"), ""));
 
             cluster.nodes().start(first);
             cluster.nodes().start(cluster.nodes().member("node-2"));

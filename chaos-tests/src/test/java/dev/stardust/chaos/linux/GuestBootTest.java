@@ -33,6 +33,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Boots real Linux guests through the guest agent, under QEMU's emulation. */
+@Tag("soak")
 @Tag("linux-portable")
 class GuestBootTest {
     private static final long END_LIMIT_S = 20;
@@ -79,7 +80,6 @@ class GuestBootTest {
     }
 
     @Test
-    @Tag("soak")
     void agentBootsTheRootRunsTheWorkloadAndPowersOff() throws Exception {
         HttpServer server = HttpServer.create(new InetSocketAddress(InetAddress.getLoopbackAddress(), 0), 0);
         server.createContext("/", exchange -> {
@@ -163,7 +163,6 @@ class GuestBootTest {
     }
 
     @Test
-    @Tag("soak")
     void dhcpAssignsAnAddressAndThePowerButtonShutsDown() throws Exception {
         try (QemuGuest guest = boot("dhcp", own, "stardust.root=LABEL=stardust-root stardust.ip=dhcp")) {
             try (GuestAgent agent = guest.connect()) {
@@ -208,7 +207,6 @@ class GuestBootTest {
     }
 
     @Test
-    @Tag("soak")
     void unattendedMachinePowersOffAfterItsWorkload() throws Exception {
         double seconds = abandon();
         assertTrue(seconds > LEAST_ABANDONED_S, seconds + " s");

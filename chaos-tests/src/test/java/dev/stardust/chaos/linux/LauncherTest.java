@@ -130,6 +130,7 @@ class LauncherTest {
 
     /** Uses the real script that starts a plain JVM, which the packages share. */
     @Test
+    @Tag("soak")
     void runPassesExactArgumentsFromADeletedDirectoryInAMissingLocale() throws Exception {
         String run =
                 "unset LC_ALL; elsewhere() (mkdir gone; cd gone; rmdir ../gone; LANG=xx_XX.UTF-8 STARDUST_RESIDENT=off '"

@@ -72,6 +72,7 @@ class PortableBootTest {
     }
 
     @Test
+    @Tag("soak")
     void aRebuiltImageResumesTheKernelAndMapsItsOwnLayers(PortableNodes pair) throws Exception {
         Set<String> boots = new HashSet<>();
         String image = "busybox";

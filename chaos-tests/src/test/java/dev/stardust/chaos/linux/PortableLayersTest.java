@@ -109,6 +109,7 @@ class PortableLayersTest {
     }
 
     @Test
+    @Tag("soak")
     void imageWithTheHabitsOfOfficialImagesWorks() throws Exception {
         OrdinaryImage.assertWorks(
                 new Operator(pair.nodes(), pair.first()),

@@ -25,6 +25,7 @@ import org.junit.jupiter.api.extension.TestExecutionExceptionHandler;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Persistent memory through the life of a Linux VM. */
+@Tag("soak")
 @Tag("linux-portable")
 @Timeout(900)
 class PortableMemoryTest {
@@ -147,7 +148,6 @@ class PortableMemoryTest {
     }
 
     @Test
-    @Tag("soak")
     void aRedeployKeepsTheRegionsARestoreReplacesThemAndAResetClearsThem() throws Exception {
         String file = "name: kept\nvms:\n- {name: member, image: busybox, command: [sleep, '100000'], hypervisor: "
                 + PortableNodes.HYPERVISOR + ", ";
@@ -182,7 +182,6 @@ class PortableMemoryTest {
     }
 
     @Test
-    @Tag("soak")
     void eachKindOfTamperingIsDetectedAndTheFileIsKept() throws Exception {
         MemoryVm other = MemoryVm.run(operator, "neighbour", MEMORY);
         byte[] foreign = Files.readAllBytes(other.file());
@@ -225,7 +224,6 @@ class PortableMemoryTest {
     }
 
     @Test
-    @Tag("soak")
     void aPanicKeepsTheRegionsAndRegionsGrowIntoTheBalloon() throws Exception {
         MemoryVm vm = MemoryVm.run(operator, "tight", "--balloon --persistent-memory 8MiB,max=64MiB,reserve=4MiB");
         operator.type("memory mark tight cache 24MiB").refused(6);
@@ -247,7 +245,6 @@ class PortableMemoryTest {
     }
 
     @Test
-    @Tag("soak")
     void aStopFailsIfTheLastSaveDoes() throws Exception {
         MemoryVm vm = MemoryVm.run(operator, "unsaved", MEMORY);
         vm.shell("echo saved >file; stardust-memory save");

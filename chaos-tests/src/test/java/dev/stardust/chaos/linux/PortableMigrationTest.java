@@ -70,6 +70,7 @@ class PortableMigrationTest {
     }
 
     @Test
+    @Tag("soak")
     void aFloodOfOutputSurvivesMigrationSnapshotCloneAndSleep(@TempDir Path directory) throws Exception {
         String file = "name: flood\nvms: [{name: flood, image: busybox, memory: 128MiB, log: {size: 256MiB},"
                 + " command: [sh, -c, 'trap exit TERM; seq 999999999 >&2 & seq 999999999 & wait']}]";
@@ -117,6 +118,7 @@ class PortableMigrationTest {
     }
 
     @Test
+    @Tag("soak")
     void programFilesInMemoryAreCompressedOnASlowLink(@TempDir Path directory) throws Exception {
         int bytes = 32 << 20;
         Path file = directory.resolve("classes");

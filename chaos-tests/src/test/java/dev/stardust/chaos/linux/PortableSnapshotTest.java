@@ -415,6 +415,7 @@ class PortableSnapshotTest {
     }
 
     @Test
+    @Tag("soak")
     void pruneKeepsWhatIsNeededAndANamesakeInheritsNoSnapshots(@TempDir Path dir) throws Exception {
         Cli cli = pair.cli();
         Path file = Files.writeString(
@@ -488,6 +489,7 @@ class PortableSnapshotTest {
     }
 
     @Test
+    @Tag("soak")
     void scatteredWritesCostAtMostTwiceTheirPages(@TempDir Path directory) throws Exception {
         Cli cli = pair.cli();
         pair.run(

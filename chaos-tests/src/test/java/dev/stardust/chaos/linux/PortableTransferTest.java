@@ -74,6 +74,7 @@ class PortableTransferTest {
     }
 
     @Test
+    @Tag("soak")
     void aMoveSendsOnlyTheBlocksThatTheTargetLacks() throws Exception {
         run("disks", "--memory", "128MiB", "-v", "private:/private", "-v", "copied:/copied:replicated");
         pair.shell("disks", random("/own", 6));

@@ -188,6 +188,7 @@ class BucketBackupTest {
     }
 
     @Test
+    @Tag("soak")
     void aRestoreFailsUntilTheHostHasTheSecret() throws Exception {
         ContainerRequirements.assumeContainers();
         String url = S3Server.shared().url(prefix);
@@ -218,6 +219,7 @@ class BucketBackupTest {
     }
 
     @Test
+    @Tag("soak")
     void oneVolumeOrDeploymentIsRestoredIntoTheRunningCluster() throws Exception {
         ContainerRequirements.assumeContainers();
         String restore = "cluster restore --yes --from " + S3Server.shared().url(prefix);

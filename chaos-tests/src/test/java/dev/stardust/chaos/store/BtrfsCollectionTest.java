@@ -31,6 +31,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Compares the report of a garbage collection with the free space of a real Btrfs file system. */
+@Tag("soak")
 @Timeout(300)
 class BtrfsCollectionTest {
     private static final int CHUNK_BYTES = 64 << 10;
@@ -45,7 +46,6 @@ class BtrfsCollectionTest {
 
     /** Debian's kernel is older than that of most test hosts, and has Btrfs where they lack it. */
     @Test
-    @Tag("soak")
     @Timeout(1500)
     void freesWhatItReportsOnDebiansKernel() throws Exception {
         Path java = LabJava.make(directory.resolve("lab"), "crc32c_generic", "btrfs", "loop");

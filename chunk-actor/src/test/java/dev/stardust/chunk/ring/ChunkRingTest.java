@@ -275,6 +275,7 @@ class ChunkRingTest {
     }
 
     @Test
+    @Tag("soak")
     void asksTheOnlyHostWithAChunkAgainAfterATimeoutWhileItIsAlive() throws IOException {
         start(IMPATIENT_MS);
         setRing(RingSnapshot.first("host-a", 1, 2));
@@ -296,6 +297,7 @@ class ChunkRingTest {
     }
 
     @Test
+    @Tag("soak")
     void aReadQueuesBehindWritesToTheSameHost() throws Exception {
         start(PATIENT_MS);
         setRing(RING);

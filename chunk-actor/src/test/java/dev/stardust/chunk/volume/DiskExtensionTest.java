@@ -27,6 +27,7 @@ import java.util.Random;
 import java.util.TreeMap;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -97,6 +98,7 @@ class DiskExtensionTest {
 
     @ParameterizedTest
     @ValueSource(booleans = {false, true})
+    @Tag("soak")
     void keepsTheContentAmongAllOtherOperations(boolean encrypts) throws IOException {
         for (int step = 0; step < 60; step++) {
             if (encrypts && step == 20) {

@@ -20,6 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs three Raft peers as processes, and kills or suspends them to simulate host failures. */
+@Tag("soak")
 class KvProcessTest {
     @TempDir
     Path dir;
@@ -104,7 +105,6 @@ class KvProcessTest {
     }
 
     @Test
-    @Tag("soak")
     void killedPeersLoseNothingAcknowledgedAndRetriesApplyOnce() throws Exception {
         String leader = leader(List.copyOf(peers.keySet()));
         long term = Long.parseLong(await(peers.get(leader).ask("term", "")));

@@ -232,6 +232,7 @@ class KvmMachineTest {
     }
 
     @Test
+    @Tag("soak")
     void liveCopyFromDirtyLogIsExact() throws Exception {
         KvmMachine machine = machine("dirty");
         int size = MEMORY_MIB << 20;

@@ -20,6 +20,7 @@ import java.util.Random;
 import java.util.concurrent.CompletableFuture;
 import org.agrona.concurrent.UnsafeBuffer;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -124,6 +125,7 @@ class LogReaderTest {
     }
 
     @Test
+    @Tag("soak")
     void aGuestCannotGrowTheMarksBeyondTheLimit() throws IOException {
         try (SerialLog log = open(SerialLog.LIMIT)) {
             for (int i = 0; i <= SerialLog.LIMIT / LogMarks.MARK_BYTES; i++) {

@@ -243,6 +243,7 @@ class LargeDeployTest {
     }
 
     @Test
+    @Tag("soak")
     void newLeadersResumeTheCreationAndTheRollbackOfALargeDeployment() throws Exception {
         count = 2_100;
         createWhileLeadersDie();

@@ -43,6 +43,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -428,6 +429,7 @@ class IngressProxyTest {
     }
 
     @Test
+    @Tag("soak")
     void requestWaitsLongerForAPreviewThatIsFallingAsleep() throws Exception {
         backends.forEach(backend -> backend.stop(0));
         Future<String> preview = CompletableFuture.supplyAsync(() -> target(PREVIEW, "-b", COOKIE, "-d", "body"));
