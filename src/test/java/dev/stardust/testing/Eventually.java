@@ -43,8 +43,13 @@ public final class Eventually {
 
     /** Waits for a stage. If it fails, throws the exception that it failed with. */
     public static <T> T await(CompletionStage<T> stage) throws Exception {
+        return await(LIMIT, stage);
+    }
+
+    /** For work that can take more than two minutes. */
+    public static <T> T await(Duration limit, CompletionStage<T> stage) throws Exception {
         try {
-            return stage.toCompletableFuture().get(LIMIT.toSeconds(), TimeUnit.SECONDS);
+            return stage.toCompletableFuture().get(limit.toSeconds(), TimeUnit.SECONDS);
         } catch (ExecutionException e) {
             throw e.getCause() instanceof Exception cause ? cause : e;
         }

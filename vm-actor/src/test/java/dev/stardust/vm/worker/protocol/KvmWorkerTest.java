@@ -87,12 +87,15 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * Real guests on KVM in real worker processes, which are confined. Tests share a worker, since one takes a quarter of a
- * minute to start where KVM is emulated.
+ * Real guests on KVM in real worker processes, which are confined. Tests share a worker, because a worker and its first
+ * guest take minutes to start in a lab on a busy host.
  */
 @Tag("kvm")
 class KvmWorkerTest {
     private static final long LIMIT_S = 240;
+
+    /** In a lab, a new worker and its first guest need about 45 s of CPU time. */
+    private static final Duration START_LIMIT = Duration.ofMinutes(10);
 
     /** The vCPU and the devices constantly wait for each other: 8 s on an idle host, over a minute on a busy one. */
     private static final long ATTACK_LIMIT_S = 300;
@@ -120,10 +123,23 @@ class KvmWorkerTest {
             Files.copy(guest, kernel);
         }
         workers = openWorkers();
+        // No test must pay for the start: a creation that outlasts its test also takes the VM's name from the next
+        // tests.
+        await(createInNewWorker(spec("first", kernel, "hb_ms=100"), false).resume());
+        eventually(START_LIMIT, "the first guest runs", () -> beats("first") > 0);
+        destroyAllMachines();
+    }
+
+    private static RemoteMachine createInNewWorker(CreateMachine spec, boolean strict) throws Exception {
+        return await(START_LIMIT, workers.create(spec, strict));
     }
 
     @AfterEach
-    void endAllMachines() throws Exception {
+    void cleanUp() throws Exception {
+        destroyAllMachines();
+    }
+
+    private static void destroyAllMachines() throws Exception {
         for (String vm : workers.vms()) {
             await(workers.machine(vm).orElseThrow().destroy());
         }
@@ -495,7 +511,7 @@ class KvmWorkerTest {
         Devices devices = new Devices(List.of(nic), Map.of());
         try (ServerSocketChannel passt = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
             passt.bind(UnixDomainSocketAddress.of(socket));
-            RemoteMachine machine = await(workers.create(spec("a", kernel, "hb_ms=100", devices), true));
+            RemoteMachine machine = createInNewWorker(spec("a", kernel, "hb_ms=100", devices), true);
             try (SocketChannel connection = passt.accept()) {
                 await(machine.resume());
                 beatsAfter("a", 2);
@@ -504,7 +520,7 @@ class KvmWorkerTest {
             }
         }
         WorkerException refused = assertThrows(
-                WorkerException.class, () -> await(workers.create(spec("b", kernel, "hb_ms=100", devices), true)));
+                WorkerException.class, () -> createInNewWorker(spec("b", kernel, "hb_ms=100", devices), true));
         assertTrue(refused.getMessage().contains("passt"), refused.getMessage());
     }
 
@@ -572,7 +588,7 @@ class KvmWorkerTest {
                 KvmWorkerMain.class.getName(),
                 TestWorkerJvm.options(),
                 50,
-                Duration.ofSeconds(LIMIT_S),
+                START_LIMIT,
                 Duration.ofSeconds(LIMIT_S),
                 true,
                 LinkLocal.BLOCKED);
