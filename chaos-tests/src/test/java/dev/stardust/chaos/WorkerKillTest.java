@@ -20,11 +20,13 @@ import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Kills one worker of a host while another keeps running. */
+@Tag("soak")
 class WorkerKillTest {
     private static final String GUEST = "fill_mib=8 ws_mib=4 rate_mibs=8 disk_kibs=128 disk_ws_mib=1 hb_ms=250";
 

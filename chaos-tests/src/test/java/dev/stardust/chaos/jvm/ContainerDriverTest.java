@@ -5,12 +5,14 @@ import dev.stardust.chaos.linux.ContainerArchive;
 import dev.stardust.chaos.linux.ContainerRequirements;
 import dev.stardust.ops.cli.demo.LocalCluster;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.CleanupMode;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Runs the {@link DriverContract} on containers. */
+@Tag("soak")
 @Timeout(600)
 class ContainerDriverTest {
     @Test

@@ -340,6 +340,7 @@ class JvmMirrorTest extends OnThreeHosts {
     }
 
     @Test
+    @Tag("soak")
     void aVmsOwnDiskFailsOverAndIsResetWithTheVm() throws Exception {
         user.with(
                         "deploy",

@@ -13,6 +13,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.ExtendWith;
 
+@Tag("soak")
 @Tag("linux-portable")
 @Timeout(900)
 @ExtendWith(SharedCluster.class)

@@ -74,6 +74,7 @@ class PortableDaxTest {
     }
 
     @Test
+    @Tag("soak")
     void containerAndVmShareOneCopyOfALayer() throws Exception {
         assumeSharing();
         importImage(SHARED_MIB);

@@ -114,6 +114,7 @@ class PortableGuestTest {
     }
 
     @Test
+    @Tag("soak")
     void failingHealthCheckIsReportedAsUnhealthy() throws Exception {
         Path file = Files.writeString(directory.resolve("health.yaml"), HEALTH.formatted(PortableNodes.HYPERVISOR));
         pair.cli().run("deploy", file.toString()).ok();

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.stream.LongStream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 class SimulationTest {
@@ -28,6 +29,7 @@ class SimulationTest {
     }
 
     @Test
+    @Tag("soak")
     void eachPlantedBugIsFound() {
         for (Bug bug : EnumSet.complementOf(EnumSet.of(Bug.NONE))) {
             assertTrue(SimulateCommand.finds(bug).isPresent(), bug::name);
