@@ -44,7 +44,6 @@ class JvmVolumeTest extends OnThreeHosts {
     }
 
     @Test
-    @Tag("soak")
     void aJobTakesTurnsWithItsServicesWhichStillMoveAndFailOver() throws Exception {
         deployShop("", PREPARE).ok();
         shell("db", "echo row >/data/row");

@@ -18,7 +18,6 @@ import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Compares every field of an image's configuration across import, commit, publishing and save. */
-@Tag("soak")
 @Tag("linux-portable")
 @Timeout(600)
 @ExtendWith(PortableNodes.Pair.class)
