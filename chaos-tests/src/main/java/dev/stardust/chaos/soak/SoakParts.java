@@ -30,7 +30,6 @@ final class SoakParts {
             new TestGroup(
                     "hosts",
                     "chaos\\.(AddressChange|Demo|FiveHosts|HostRemoval|SecureCluster|SlowLink|Team|Up|Watching)Test"),
-            new TestGroup("jvm", "chaos\\.jvm\\..*"),
             new TestGroup("operations", "chaos\\.(CpuRebalance|LongMigration|OperationPairs|Upkeep.*)Test"),
             linux("systems", "Systems|KernelChange"),
             linux("compose-shop", "ComposeShop"),

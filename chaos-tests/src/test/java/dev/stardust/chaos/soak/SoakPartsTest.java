@@ -64,7 +64,7 @@ class SoakPartsTest {
                 .map(SoakPart::name)
                 .filter(name -> name.startsWith("tests-"))
                 .toList();
-        assertTrue(names.size() <= 18, names::toString);
+        assertTrue(names.size() <= 16, names::toString);
         assertEquals("tests-other", names.get(names.size() - 1));
     }
 
