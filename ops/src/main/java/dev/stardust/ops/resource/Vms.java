@@ -17,7 +17,8 @@ public final class Vms {
                     JsonNode.class,
                     Deployments.Plan.class,
                     "Create and start one VM. The body has the fields of a VM in a deployment file, plus 'host'"
-                            + " to choose the host and 'remove' to remove the VM when it exits.")
+                            + " to choose the host, 'remove' to remove the VM when it exits, and 'hold' to hold its main"
+                            + " command until the VM is released.")
             .asJob()
             .forOperators();
     public static final Operation<Void, Details> GET = Operation.get(
@@ -32,8 +33,14 @@ public final class Vms {
     public static final Operation<Void, Device[]> DEVICES = Operation.get(
                     "/vms/{vm}/devices", Device[].class, "Return the faults and metrics of a running VM's devices.")
             .forViewers();
-    public static final Operation<Void, Named> START =
-            act("start", "Start a VM that is not running.").withoutQuorum();
+    public static final Operation<Void, Named> START = act(
+                    "start",
+                    "Start a VM that is not running. With ?hold=true, its main command waits until the VM is released.")
+            .withFlag(Vms.HOLD)
+            .withoutQuorum();
+    public static final Operation<Void, Named> RELEASE = act(
+                    "release", "Start the main command of a held VM. Does nothing if the command has started.")
+            .withoutQuorum();
     public static final Operation<Void, Named> STOP =
             act("stop", "Stop a VM immediately, without a guest shutdown.").withoutQuorum();
     public static final Operation<Void, Named> GRACEFUL_STOP = act(
@@ -87,6 +94,9 @@ public final class Vms {
 
     /** The query parameter of {@link #GRACEFUL_STOP} and {@link #SHUT_DOWN} that sets the grace period in seconds. */
     public static final String TIME = "time";
+
+    /** The flag of {@link #START} and the field of {@link #RUN} that hold the main command until {@link #RELEASE}. */
+    public static final String HOLD = "hold";
 
     private Vms() {}
 
@@ -158,6 +168,7 @@ public final class Vms {
      *     none
      * @param restartPending true if it has stopped and its restart policy will start it again; else missing
      * @param guestAgent true if the VM starts with the guest agent, even if the agent is not ready; else missing
+     * @param held true if its main command waits until the VM is released; else missing
      * @param membership missing if it is not on the cluster network
      */
     public record Details(
@@ -175,6 +186,7 @@ public final class Vms {
             @JsonUnwrapped VmSettings settings,
             Boolean restartPending,
             Boolean guestAgent,
+            Boolean held,
             @JsonUnwrapped Networks.Membership membership) {}
 
     /**

@@ -75,6 +75,7 @@ public final class VmViews {
                 VmSettingsView.of(entry),
                 restartPending ? true : null,
                 entry.spec().linux() != null ? true : null,
+                null,
                 NetworkMember.find(state, vm)
                         .map(joined -> NetworkViews.membership(joined, refused))
                         .orElse(null));
