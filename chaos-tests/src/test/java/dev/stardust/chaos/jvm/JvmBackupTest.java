@@ -15,6 +15,7 @@ import dev.stardust.vm.state.ClusterState;
 import dev.stardust.vm.state.Kind;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.List;
 import java.util.UUID;
 import org.junit.jupiter.api.BeforeAll;
@@ -103,9 +104,9 @@ class JvmBackupTest extends OnThreeHosts {
         shell("db", "echo flushed >/row; sync");
         shell("web", "echo cached >/row");
         user.out("deployment snapshot shop");
-        user.out("snapshot create db --name saved");
+        user.out("snapshot create db --name saved --ttl 1h");
         user.out("snapshot create db --name ram --type memory");
-        user.out(RUN + "clone --from saved");
+        user.out(RUN + "clone --ttl 2h --from saved");
         user.out("sleep db");
         String memory = state(cluster).all(Kind.SNAPSHOTS).get("saved").spec().memory();
         assertNotNull(memory);
@@ -118,8 +119,17 @@ class JvmBackupTest extends OnThreeHosts {
             S3Server.authorize(fresh.add(1, LocalCluster.freePortBase(1)).data());
             fresh.form(Operator.LIMIT_MS);
             Operator there = fresh.operator();
-            there.out("cluster restore --yes --from " + url);
+            Instant before = Instant.now();
+            String report =
+                    there.type("cluster restore --yes --from " + url).ok().toString();
+            assertTrue(
+                    report.contains("--ttl of VM clone starts again") && report.contains("--ttl of snapshot saved"),
+                    report);
             ClusterState restored = state(fresh);
+            for (String path : List.of("/vms/clone", "/snapshots/saved")) {
+                Instant expires = Instant.parse(there.get(path).path("expires").asText());
+                assertTrue(expires.isAfter(before.plusSeconds(3600)), path);
+            }
             assertFalse(restored.all(Kind.SNAPSHOTS).containsKey("ram"));
             restored.all(Kind.SNAPSHOTS)
                     .forEach((name, snapshot) ->

@@ -5,20 +5,28 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertNotNull;
+import static org.junit.jupiter.api.Assertions.assertNull;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.Operator;
 import dev.stardust.chaos.s3.S3Server;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.demo.LocalCluster;
 import dev.stardust.ops.cli.demo.LocalCluster.Member;
+import dev.stardust.ops.resource.Snapshots;
+import dev.stardust.ops.resource.Vms;
 import dev.stardust.vm.state.ClusterState;
 import dev.stardust.vm.state.Kind;
 import dev.stardust.vm.state.RestoreEntry;
 import dev.stardust.vm.worker.protocol.BaseExport;
 import dev.stardust.vm.worker.protocol.Breakpoint;
 import java.io.BufferedReader;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.List;
 import java.util.Set;
 import java.util.UUID;
@@ -130,6 +138,56 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
         eventually("the clone has expired", () -> !state().all(Kind.CLONES).containsKey("brief"));
         assertEquals(Set.of("rows", "pr-rows"), state().volumes().keySet());
         assertEquals(Set.of("db", "web", "pr-db", "pr-web"), state().vms().keySet());
+    }
+
+    private ApiClient client(Cli cli) throws Exception {
+        String token = Files.readString(Path.of(cli.environment().get("STARDUST_TOKEN_FILE")));
+        return new ApiClient(user.at().address() + ":" + user.at().portBase(), token.strip());
+    }
+
+    @Test
+    void vmsAndSnapshotsExpireButTheirCopiesDoNot() throws Exception {
+        user.with("deploy", "{name: shop, vms: [{name: db, " + VM + "}]}").ok();
+        ApiClient ann = client(tokenOf("ann"));
+        user.out(RUN + "ann-a --ttl 1h " + JvmCluster.LINUX);
+        user.await("/vms/ann-a", "ready", "true");
+        String first = user.of("ann-a", "expires");
+        assertTrue(user.out("inspect ann-a").contains(first), first);
+        user.out("snapshot create ann-a --name ann-s --ttl 1h");
+        user.out("clone ann-a --name ann-b --ttl 2h");
+        user.out("clone ann-a --name kept");
+        user.out("run -d --name resumed --from ann-s");
+        user.out("snapshot restore ann-a ann-s");
+        user.out("migrate ann-a");
+        user.out("restart ann-a");
+        assertEquals(first, user.of("ann-a", "expires"));
+        assertTrue(user.get("/snapshots/ann-s").has("expires"));
+        assertEquals(
+                Set.of("vms/ann-a", "vms/ann-b", "snapshots/ann-s"),
+                state().all(Kind.EXPIRIES).keySet());
+
+        String renewed = ann.ask(Vms.TTL, new Vms.Ttl(3600), "ann-a").expires();
+        assertTrue(Instant.parse(renewed).isAfter(Instant.parse(first)));
+        assertFalse(user.out("events").contains("time to live"), "a renewal is no event");
+        assertThrows(CliException.class, () -> ann.ask(Vms.TTL, new Vms.Ttl(1), "kept"));
+        assertThrows(CliException.class, () -> ann.ask(Vms.TTL, new Vms.Ttl(-1), "ann-a"));
+        String refusal = assertThrows(
+                        CliException.class, () -> client(user.cli()).ask(Vms.TTL, new Vms.Ttl(1), "db"))
+                .getMessage();
+        assertTrue(refusal.contains("belongs to deployment shop"), refusal);
+        user.type(RUN + "never --ttl 0s " + JvmCluster.LINUX).refused(2, "at least one second");
+
+        assertNull(ann.ask(Vms.TTL, new Vms.Ttl(0), "ann-b").expires());
+        ann.ask(Vms.TTL, new Vms.Ttl(1), "ann-a");
+        ann.ask(Snapshots.TTL, new Vms.Ttl(1), "ann-s");
+        user.await("/events", "", "the VM has expired");
+        user.await("/events", "", "the snapshot has expired");
+        user.settle();
+        assertTrue(user.out("events").contains("set the time to live of VM ann-a"));
+        assertEquals(Set.of("db", "ann-b", "kept", "resumed"), state().vms().keySet());
+        assertEquals("ann-a-1\n", user.out("snapshot ls -q"));
+        assertEquals(Set.of(), state().all(Kind.EXPIRIES).keySet());
+        user.out("snapshot rm ann-a-1");
     }
 
     /** The clone boots without the unsynced file that its health check reads, so it cannot finish before the signal. */

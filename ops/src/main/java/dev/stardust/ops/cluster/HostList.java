@@ -52,6 +52,8 @@ public record HostList(Supplier<StateCache> stateCache, Supplier<RaftKvStore> kv
                 "",
                 reason,
                 null,
+                false,
+                false,
                 null);
     }
 
@@ -77,6 +79,8 @@ public record HostList(Supplier<StateCache> stateCache, Supplier<RaftKvStore> kv
                         .filter(text -> text != null && !text.isEmpty())
                         .collect(Collectors.joining("; ")),
                 entry.level(),
+                entry.containerProblem() == null,
+                entry.acceleratesLinux(),
                 view.state() == HostState.ALIVE ? null : new HostOutage(state, view.id(), caller::covers).describe());
     }
 

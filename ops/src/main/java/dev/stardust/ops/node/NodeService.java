@@ -26,7 +26,7 @@ import dev.stardust.ops.resource.Tokens;
 import dev.stardust.ops.setup.HostChecks;
 import dev.stardust.ops.setup.config.Identity;
 import dev.stardust.ops.setup.config.Settings;
-import dev.stardust.ops.workload.deployment.CloneExpiry;
+import dev.stardust.ops.workload.expiry.ExpiryMonitor;
 import dev.stardust.vm.host.service.Hypervisors;
 import dev.stardust.vm.machine.selftest.SelfTestResult;
 import dev.stardust.vm.state.ClusterSetting;
@@ -61,7 +61,7 @@ final class NodeService implements AutoCloseable {
     private final ApiAuth auth;
     private final EncryptionSwitch encryption;
     private final ScheduledBackups backups;
-    private final CloneExpiry cloneExpiry;
+    private final ExpiryMonitor expiry;
     private final Routes routes = new Routes();
     private final JobTracker jobs = routes.jobs();
     private volatile boolean starting;
@@ -143,8 +143,7 @@ final class NodeService implements AutoCloseable {
         MemberRoutes.addTo(routes, settings, this::member);
         MemberRoutes.witness(routes, session::currentMember);
         backups = new ScheduledBackups(() -> session.currentMember().map(ServiceWiring::backupRunner));
-        cloneExpiry = new CloneExpiry(
-                () -> session.currentMember().map(member -> ServiceWiring.cloneExpiry(settings, member)));
+        expiry = new ExpiryMonitor(() -> session.currentMember().map(member -> ServiceWiring.expiry(settings, member)));
     }
 
     private void addAccessRoutes(AuditLog audit) {
@@ -367,7 +366,7 @@ final class NodeService implements AutoCloseable {
     @Override
     public void close() {
         backups.close();
-        cloneExpiry.close();
+        expiry.close();
         keySync.close();
         recoveries.close();
         session.close();

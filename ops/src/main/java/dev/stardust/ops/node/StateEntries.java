@@ -129,6 +129,7 @@ record StateEntries(Map<String, String> values, long revision) {
                 Kind.ROLLOUTS,
                 Kind.ROLLOUT_STEPS,
                 Kind.RESTORES,
+                Kind.EXPIRIES, // A time to live may have been renewed or removed since.
                 Kind.GUARDS);
         // The ingress may have been disabled since, and a VM may publish its ports.
         boolean knowsIngress = newer.values.containsKey(Kind.ISSUERS.key(IssuerEntry.INTERNAL));
@@ -146,7 +147,7 @@ record StateEntries(Map<String, String> values, long revision) {
     }
 
     /**
-     * Adds the drains, shutdowns, labels, host removals, tokens, deployment revisions, updates and unfinished failovers
+     * Adds the drains, shutdowns, labels, host removals, tokens, expiries, deployment revisions, updates and unfinished failovers
      * of a later state. Routers come only from that state, because a new host may have the slot of a departed one.
      */
     StateEntries withUpkeepOf(StateEntries later) {
@@ -167,6 +168,7 @@ record StateEntries(Map<String, String> values, long revision) {
                                 Kind.ROLLOUTS,
                                 Kind.ROLLOUT_STEPS,
                                 Kind.RESTORES,
+                                Kind.EXPIRIES,
                                 Kind.DRAINS,
                                 Kind.SHUTDOWNS,
                                 Kind.LABELS,

@@ -321,6 +321,8 @@ public final class Nodes {
      * @param role the Raft role: {@code leader}, {@code voter} or {@code listener}; {@code none} early in a join
      * @param reason why the host is not alive or accepts no VMs, or empty
      * @param level its node's feature level; missing before it has joined, and from versions up to 0.4
+     * @param containers whether the host can run containers
+     * @param accelerated whether Linux guests on the host are hardware-accelerated, and not emulated
      * @param outage the effects of a host that is stopped or dead; else missing
      */
     public record Host(
@@ -339,6 +341,8 @@ public final class Nodes {
             String hypervisors,
             String reason,
             Integer level,
+            Boolean containers,
+            Boolean accelerated,
             Outage outage) {}
 
     /**

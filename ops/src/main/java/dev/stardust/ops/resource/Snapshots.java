@@ -68,6 +68,14 @@ public final class Snapshots {
                     "Allow a protected snapshot to be removed again.")
             .forOperators();
 
+    public static final Operation<Vms.Ttl, Vms.Expiry> TTL = Operation.post(
+                    "/snapshots/{snapshot}/ttl",
+                    Vms.Ttl.class,
+                    Vms.Expiry.class,
+                    "Set a snapshot's time to live from now, or remove it with 0.")
+            .withoutGcHold()
+            .forOperators();
+
     /** The note of a snapshot that cannot be removed. */
     public static final String PROTECTED = "protected";
 
@@ -102,6 +110,7 @@ public final class Snapshots {
      * @param notes any of protected, failover, automatic, unflushed, host directory and earlier VM
      * @param copiedBytes the bytes of memory that were copied and hashed, or missing
      * @param persistentMemory true if the snapshot includes regions of persistent memory; else missing
+     * @param expires when the snapshot is removed, in ISO 8601 format; missing without a time to live
      */
     public record Snapshot(
             String name,
@@ -116,7 +125,8 @@ public final class Snapshots {
             String vmId,
             List<String> notes,
             Long copiedBytes,
-            Boolean persistentMemory) {
+            Boolean persistentMemory,
+            String expires) {
         public Snapshot {
             notes = notes == null ? List.of() : List.copyOf(notes);
         }
@@ -145,6 +155,7 @@ public final class Snapshots {
      * @param withMemory for the type device, the name of a memory snapshot to take at the same point in time
      * @param includeDevices whether to include the devices; missing for the type's default
      * @param includeCpuState whether to include the vCPUs; missing for the type's default
+     * @param ttlS the seconds after which the snapshot is removed; missing for never
      */
     public record Create(
             String name,
@@ -154,7 +165,8 @@ public final class Snapshots {
             Integer level,
             String withMemory,
             Boolean includeDevices,
-            Boolean includeCpuState) {}
+            Boolean includeCpuState,
+            Integer ttlS) {}
 
     /**
      * A request to restore a VM to a snapshot.
@@ -195,12 +207,14 @@ public final class Snapshots {
      * @param host the host to run them on; missing to let the scheduler choose
      * @param network any of the fields networks, ports, aliases and egress of a VM in a
      *     deployment file; missing for the original's networks and egress rules, without ports or aliases
+     * @param ttlS the seconds after which each clone is removed; missing for never
      */
     public record Clone(
             @Needed String of,
             @Needed List<String> names,
             String host,
-            @DescribedAs(schema = "CloneNetworkSpec") JsonNode network) {
+            @DescribedAs(schema = "CloneNetworkSpec") JsonNode network,
+            Integer ttlS) {
         public Clone {
             network = network == null || network.isNull() ? null : network;
         }

@@ -97,7 +97,7 @@ public final class Upkeep {
     public record Event(
             String time,
             String host,
-            @OneOf({"vm", "deployment", "volume", "ingress", "host", "cluster", "request"}) String kind,
+            @OneOf({"vm", "deployment", "volume", "snapshot", "ingress", "host", "cluster", "request"}) String kind,
             String name,
             String text,
             String by,

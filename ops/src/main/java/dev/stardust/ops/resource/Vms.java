@@ -17,7 +17,7 @@ public final class Vms {
                     JsonNode.class,
                     Deployments.Plan.class,
                     "Create and start one VM. The body has the fields of a VM in a deployment file, plus 'host'"
-                            + " to choose the host, 'remove' to remove the VM when it exits, and 'hold' to hold its main"
+                            + " to choose the host, 'remove' to remove the VM when it exits, 'ttlS' to remove it after that many seconds, and 'hold' to hold its main"
                             + " command until the VM is released.")
             .asJob()
             .forOperators();
@@ -76,6 +76,10 @@ public final class Vms {
                             + " to the host.")
             .withoutQuorum()
             .forOperators();
+    public static final Operation<Ttl, Expiry> TTL = Operation.post(
+                    "/vms/{vm}/ttl", Ttl.class, Expiry.class, "Set a VM's time to live from now, or remove it with 0.")
+            .withoutGcHold()
+            .forOperators();
     public static final Operation<Migrate, Migration> MIGRATE = Operation.post(
                     "/vms/{vm}/migrate",
                     Migrate.class,
@@ -123,6 +127,7 @@ public final class Vms {
      * @param address its address on the cluster network; missing if it is not a member
      * @param crash how it has crashed, such as {@code has crashed: ...} or {@code keeps restarting: ...}, also while it runs between crashes; missing if it has not, or was stopped since
      * @param job true if it is a job of its deployment, and so is not expected to keep running; else missing
+     * @param expires when the VM is removed, in ISO 8601 format; missing without a time to live
      */
     public record Vm(
             String name,
@@ -149,7 +154,22 @@ public final class Vms {
             String operation,
             String address,
             String crash,
-            Boolean job) {}
+            Boolean job,
+            String expires) {}
+
+    /**
+     * A request to set the time to live of a VM or snapshot.
+     *
+     * @param ttlS the seconds from now after which it is removed; 0 for never
+     */
+    public record Ttl(@Needed Integer ttlS) {}
+
+    /**
+     * The expiry of a VM or snapshot.
+     *
+     * @param expires in ISO 8601 format; missing without a time to live
+     */
+    public record Expiry(String name, String expires) {}
 
     /**
      * A VM's state and configuration, flattened into one JSON object.

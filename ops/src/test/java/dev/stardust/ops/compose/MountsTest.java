@@ -73,7 +73,7 @@ final class MountsTest {
                 new DeployedState(
                         () -> existing.toArray(Volume[]::new),
                         () -> new Nodes.Host[] {
-                            new Nodes.Host("1", "n", "alive", "", "leader", 0, 0, 0, 0, "", "", level, null)
+                            new Nodes.Host("1", "n", "alive", "", "leader", 0, 0, 0, 0, "", "", level, true, true, null)
                         },
                         name -> Optional.empty()));
     }

@@ -102,12 +102,12 @@ class DiskGrowthTest {
         String written = deployWithWrites("old");
         await(node.ask(
                 Snapshots.CREATE,
-                new Snapshots.Create("disks", null, false, "disk", null, null, null, null),
+                new Snapshots.Create("disks", null, false, "disk", null, null, null, null, null),
                 "vm",
                 "old"));
         await(node.ask(
                 Snapshots.CREATE,
-                new Snapshots.Create("whole", null, false, null, null, null, null, null),
+                new Snapshots.Create("whole", null, false, null, null, null, null, null, null),
                 "vm",
                 "old"));
         deploy(file("old", "", 2, 1));

@@ -227,7 +227,7 @@ class EmbeddedNodeTest {
     void aCloneDoesNotDescendFromALaterSnapshotWithTheNameOfItsSource() throws Exception {
         await(one.ask(Vms.RUN, vm("source", IDLE)));
         snapshot("source", "seed");
-        await(one.ask(Snapshots.CLONE, new Snapshots.Clone("seed", List.of("early", "late"), "one", null)));
+        await(one.ask(Snapshots.CLONE, new Snapshots.Clone("seed", List.of("early", "late"), "one", null, null)));
         assertEquals("seed", snapshot("early", "of-early").parent());
 
         await(one.ask(Snapshots.REMOVE, null, "snapshot", "seed"));
@@ -286,7 +286,10 @@ class EmbeddedNodeTest {
 
     private static Snapshots.Snapshot snapshot(String vm, String name) throws Exception {
         return await(one.ask(
-                Snapshots.CREATE, new Snapshots.Create(name, null, false, null, null, null, null, null), "vm", vm));
+                Snapshots.CREATE,
+                new Snapshots.Create(name, null, false, null, null, null, null, null, null),
+                "vm",
+                vm));
     }
 
     private static void removeVm(String vm) throws Exception {

@@ -27,7 +27,10 @@ public final class VmRemoval {
                         Kind.SERVING,
                         Kind.MEMORIES)
                 .map(kind -> kind.delete(vm));
-        return Stream.concat(entries, DiskReplicas.deleteAll(state, vm).stream())
+        String key = Kind.VMS.key(vm);
+        Stream<Op> expiry = state.find(Kind.EXPIRIES, key).stream().map(entry -> Kind.EXPIRIES.delete(key));
+        return Stream.of(entries, expiry, DiskReplicas.deleteAll(state, vm).stream())
+                .flatMap(ops -> ops)
                 .toList();
     }
 }

@@ -23,6 +23,7 @@ import java.util.TreeSet;
  * @param resizes the disks whose size differs from the file's
  * @param live the VMs whose hosts can apply the change without a restart
  * @param purpose null for a request that is no more than a deploy of its file
+ * @param ttlS the time to live of the standalone VMs that the request creates, or null
  */
 public record DeployOptions(
         boolean prune,
@@ -34,7 +35,8 @@ public record DeployOptions(
         Set<String> scaled,
         List<DiskResize> resizes,
         Set<String> live,
-        @JsonInclude(JsonInclude.Include.NON_NULL) Purpose purpose) {
+        @JsonInclude(JsonInclude.Include.NON_NULL) Purpose purpose,
+        @JsonInclude(JsonInclude.Include.NON_NULL) Integer ttlS) {
     public enum Purpose {
         /** The request lists only some VMs of the current revision, whose images stay as they are. */
         PARTIAL,
@@ -49,6 +51,26 @@ public record DeployOptions(
 
     /** Options that neither prune VMs nor reset disks. */
     public static final DeployOptions CAREFUL = new DeployOptions(false, Set.of());
+
+    /** Options without a time to live. */
+    public DeployOptions(
+            boolean prune,
+            Set<String> freshDisks,
+            boolean back,
+            Update update,
+            Revision revision,
+            String plan,
+            Set<String> scaled,
+            List<DiskResize> resizes,
+            Set<String> live,
+            Purpose purpose) {
+        this(prune, freshDisks, back, update, revision, plan, scaled, resizes, live, purpose, null);
+    }
+
+    /** Returns the options that create standalone VMs with a time to live, which may be null. */
+    public static DeployOptions expiring(Integer ttlS) {
+        return new DeployOptions(false, Set.of(), false, null, null, null, Set.of(), List.of(), Set.of(), null, ttlS);
+    }
 
     /** Options without a revision or a rolling update. */
     public DeployOptions(boolean prune, Set<String> freshDisks, boolean back) {

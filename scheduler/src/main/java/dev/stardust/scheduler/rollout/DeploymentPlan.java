@@ -20,6 +20,7 @@ import dev.stardust.vm.state.ClusterState;
 import dev.stardust.vm.state.ContainerRules;
 import dev.stardust.vm.state.DeploymentEntry;
 import dev.stardust.vm.state.DeploymentStatus;
+import dev.stardust.vm.state.ExpiryEntry;
 import dev.stardust.vm.state.Json;
 import dev.stardust.vm.state.Kind;
 import dev.stardust.vm.state.NetworkClaims;
@@ -358,6 +359,9 @@ public final class DeploymentPlan {
                 when.add(new Compare.Absent(Kind.VMS.key(step.vm())));
                 then.add(Kind.PLACEMENTS.put(step.vm(), step.place()));
                 then.addAll(Step.writing(null, step.entry()));
+                if (options.ttlS() != null) {
+                    then.add(ExpiryEntry.put(step.entry(), options.ttlS()));
+                }
             } else if (step.rewrites() && !rollout.isDeferred(step)) {
                 when.add(clusterState.unchanged(Kind.PLACEMENTS, step.vm()));
                 when.add(clusterState.unchanged(Kind.VMS, step.vm()));

@@ -1,5 +1,6 @@
 package dev.stardust.scheduler.rollout;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.cluster.kv.Change;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ClusterMessage;
@@ -14,6 +15,7 @@ import dev.stardust.vm.host.StopCause;
 import dev.stardust.vm.host.VmState;
 import dev.stardust.vm.host.service.GracefulStop;
 import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.ExpiryEntry;
 import dev.stardust.vm.state.HostState;
 import dev.stardust.vm.state.Kind;
 import dev.stardust.vm.state.Placement;
@@ -26,6 +28,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import org.apache.pekko.actor.typed.ActorRef;
 
 /**
@@ -33,8 +36,13 @@ import org.apache.pekko.actor.typed.ActorRef;
  * copy of the VM when it returns.
  *
  * @param force whether to remove the VM even if it is running or its host is dead
+ * @param owner if not null, only the VM with this {@link ExpiryEntry#identity} is removed
  */
-public record Remove(String vm, boolean force, ActorRef<SchedulerResponse> replyTo)
+public record Remove(
+        String vm,
+        boolean force,
+        ActorRef<SchedulerResponse> replyTo,
+        @JsonInclude(JsonInclude.Include.NON_NULL) String owner)
         implements SchedulerRequest, ClusterMessage {
     private static final Duration REMOVE_TIMEOUT = Duration.ofSeconds(30);
 
@@ -48,8 +56,25 @@ public record Remove(String vm, boolean force, ActorRef<SchedulerResponse> reply
     /** Lets the host cancel a migration that has just begun. Not for a guest with writable volumes, which must flush them. */
     private static final StopCause FORCED = new StopCause(StopCause.Kind.UNWANTED, REMOVAL.text());
 
+    /** A request to remove whichever VM has that name. */
+    public Remove(String vm, boolean force, ActorRef<SchedulerResponse> replyTo) {
+        this(vm, force, replyTo, null);
+    }
+
+    private void requireOwner(Supplier<ClusterState> state) {
+        if (owner != null
+                && state.get()
+                        .find(Kind.VMS, vm)
+                        .map(ExpiryEntry::identity)
+                        .filter(owner::equals)
+                        .isEmpty()) {
+            throw new ClusterException(ErrorCode.NOT_FOUND, "VM " + vm + " was removed already");
+        }
+    }
+
     @Override
     public RequestPlan plan(ClusterState state) {
+        requireOwner(() -> state);
         Placement place = state.placed(vm);
         VmEntry entry = state.vms().get(vm);
         if (!force) {
@@ -60,13 +85,16 @@ public record Remove(String vm, boolean force, ActorRef<SchedulerResponse> reply
         return new RequestPlan(
                 Set.of(), List.of(), new Change<>(List.of(), List.of(), null), (stateCache, hosts, progress) -> {
                     CompletionStage<Void> gone = alive
-                            ? removeFromHost(hosts, state, place.host(), entry)
+                            ? removeFromHost(
+                                    hosts, state, place.host(), entry, () -> requireOwner(() -> stateCache.now()))
                             : CompletableFuture.completedFuture(null);
                     return gone.thenCompose(done -> deleteEntries(stateCache, place, entry));
                 });
     }
 
-    private CompletionStage<Void> removeFromHost(HostClient hosts, ClusterState state, String host, VmEntry entry) {
+    /** @param beforeRequest runs before each request that changes the VM, because the host knows the VM by its name */
+    private CompletionStage<Void> removeFromHost(
+            HostClient hosts, ClusterState state, String host, VmEntry entry, Runnable beforeRequest) {
         boolean writes = entry.spec().extras().volumes().stream().anyMatch(v -> !v.readOnly())
                 || !entry.spec().extras().shares().isEmpty();
         return hosts.find(host, vm)
@@ -89,10 +117,12 @@ public record Remove(String vm, boolean force, ActorRef<SchedulerResponse> reply
                                         + (runs ? view.get().state() : "running")
                                         + ". Stop it first, or run 'stardust rm --force " + vm + "'");
                     }
+                    beforeRequest.run();
                     return writes && (runs || stops)
                             ? flushVolumes(hosts, state, entry)
                             : CompletableFuture.<Void>completedFuture(null);
                 })
+                .thenRun(beforeRequest)
                 .thenCompose(done -> hosts.tell(
                         host,
                         vm,

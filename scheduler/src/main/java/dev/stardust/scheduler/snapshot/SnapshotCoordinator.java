@@ -19,6 +19,7 @@ import dev.stardust.vm.spec.SnapshotOptions;
 import dev.stardust.vm.spec.VolumeMount;
 import dev.stardust.vm.state.ClusterState;
 import dev.stardust.vm.state.DeploymentStatus;
+import dev.stardust.vm.state.ExpiryEntry;
 import dev.stardust.vm.state.Json;
 import dev.stardust.vm.state.Kind;
 import dev.stardust.vm.state.ReadOnlyCopy;
@@ -70,9 +71,33 @@ public final class SnapshotCoordinator {
      * @param scheduled whether the VM's retention policy may remove it
      * @param part the only part of the VM that it holds, or null
      * @param automatic see {@link SnapshotEntry#AUTOMATIC}
+     * @param ttlS its time to live, or null
      */
     public record Label(
-            String name, String message, boolean first, boolean scheduled, SnapshotEntry.Part part, boolean automatic) {
+            String name,
+            String message,
+            boolean first,
+            boolean scheduled,
+            SnapshotEntry.Part part,
+            boolean automatic,
+            Integer ttlS) {
+        /** The label of a snapshot without a time to live. */
+        public Label(
+                String name,
+                String message,
+                boolean first,
+                boolean scheduled,
+                SnapshotEntry.Part part,
+                boolean automatic) {
+            this(name, message, first, scheduled, part, automatic, null);
+        }
+
+        /** Returns the operations that store a new snapshot with this label. */
+        private List<Op> storing(String snapshot, SnapshotEntry entry) {
+            Op put = Kind.SNAPSHOTS.put(snapshot, entry);
+            return ttlS == null ? List.of(put) : List.of(put, ExpiryEntry.put(snapshot, entry, ttlS));
+        }
+
         /** The label of a snapshot that a user or a schedule asked for. */
         public Label(String name, String message, boolean first, boolean scheduled, SnapshotEntry.Part part) {
             this(name, message, first, scheduled, part, false);
@@ -119,6 +144,7 @@ public final class SnapshotCoordinator {
             if (label.name() != null) {
                 requireNew(state, label.name());
             }
+            ExpiryEntry.requireValid(state, label.ttlS());
             SnapshotOptions options = hostOptions(state, vm, how, label);
             return deviceReports(state, vm, how).thenCompose(devices -> take(state, vm, options, label, devices));
         }));
@@ -203,7 +229,7 @@ public final class SnapshotCoordinator {
                     return create(
                             vm,
                             new SnapshotOptions(false, false, level),
-                            new Label(memoryName, label.message(), false, false, part));
+                            new Label(memoryName, label.message(), false, false, part, false, label.ttlS()));
                 })
                 .thenCompose(memory -> register(
                         "recording a device snapshot of VM " + vm,
@@ -232,7 +258,7 @@ public final class SnapshotCoordinator {
                         state.unchanged(Kind.SNAPSHOTS, name),
                         state.unchanged(Kind.BASES, name),
                         state.unchanged(Kind.SNAPSHOTS, memoryName)),
-                List.of(Kind.SNAPSHOTS.put(name, entry)),
+                label.storing(name, entry),
                 Map.entry(name, entry));
     }
 
@@ -424,7 +450,7 @@ public final class SnapshotCoordinator {
                                     : DeploymentStatus.of(state, source.deployment())
                                             .revisionOf(state, source));
             StoredState.requireReadable(saved.spec().state(), state);
-            List<Op> then = new ArrayList<>(List.of(Kind.SNAPSHOTS.put(name, entry)));
+            List<Op> then = new ArrayList<>(label.storing(name, entry));
             if (now != null && !replaced) {
                 then.add(Kind.VMS.put(vm, now.at(name)));
             }
@@ -501,6 +527,13 @@ public final class SnapshotCoordinator {
     public CompletionStage<String> removeWhole(String name, boolean force) {
         return stateCache.change(
                 "removing snapshot " + name, state -> SnapshotRetention.removeWhole(state, name, force));
+    }
+
+    /** Returns the transaction of {@link #remove(String)}; empty while the snapshot cannot be removed. */
+    public static Optional<Change<String>> removal(ClusterState state, String name) {
+        return SnapshotRetention.isRemovable(state, name)
+                ? Optional.of(SnapshotRetention.remove(state, name, false))
+                : Optional.empty();
     }
 
     /** Fails if {@link #remove} would. */

@@ -45,8 +45,12 @@ final class SnapshotRetention {
                 .map(policy -> policy.expired(scheduledByVm(state).getOrDefault(vm, Map.of()), now))
                 .orElse(List.of())
                 .stream()
-                .filter(name -> obstacle(state, name, false, false).isEmpty())
+                .filter(name -> isRemovable(state, name))
                 .toList();
+    }
+
+    static boolean isRemovable(ClusterState state, String name) {
+        return obstacle(state, name, false, false).isEmpty();
     }
 
     /** Why a snapshot cannot be removed, and what to do about it. */
@@ -97,7 +101,8 @@ final class SnapshotRetention {
         String vm = gone.spec().name();
         List<Compare> when =
                 new ArrayList<>(List.of(state.unchanged(Kind.SNAPSHOTS, name), state.unchanged(Kind.VMS, vm)));
-        List<Op> then = new ArrayList<>(List.of(Kind.SNAPSHOTS.delete(name)));
+        List<Op> then =
+                new ArrayList<>(List.of(Kind.SNAPSHOTS.delete(name), Kind.EXPIRIES.delete(Kind.SNAPSHOTS.key(name))));
         state.all(Kind.SNAPSHOTS).forEach((other, entry) -> {
             if (name.equals(entry.parent())) {
                 when.add(state.unchanged(Kind.SNAPSHOTS, other));

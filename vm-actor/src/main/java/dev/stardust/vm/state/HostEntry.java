@@ -66,6 +66,9 @@ public record HostEntry(
     /** Adds AVX to the CPU that QEMU emulates. */
     public static final int EMULATED_AVX_LEVEL = SAFE_DEFAULTS_LEVEL;
 
+    /** Adds the time to live of VMs and snapshots. */
+    public static final int EXPIRY_LEVEL = SAFE_DEFAULTS_LEVEL;
+
     /** The feature level of this version. */
     public static final int LEVEL = SAFE_DEFAULTS_LEVEL;
 
@@ -182,8 +185,18 @@ public record HostEntry(
         boolean linux = spec.linux() != null
                 || spec.extras().cd() != null
                 || spec.boot().kernel() != null;
-        boolean vmmRunsLinux = linuxOnKvm && (vmmProblem == null || !hypervisors.contains(Hypervisor.QEMU));
-        return hypervisors.contains(Hypervisor.KVM) && (vmmRunsLinux || !linux) ? Hypervisor.KVM : Hypervisor.QEMU;
+        return hypervisors.contains(Hypervisor.KVM) && (vmmRunsLinux() || !linux) ? Hypervisor.KVM : Hypervisor.QEMU;
+    }
+
+    private boolean vmmRunsLinux() {
+        return linuxOnKvm && (vmmProblem == null || !hypervisors.contains(Hypervisor.QEMU));
+    }
+
+    /** Returns whether a Linux guest that names no hypervisor runs on this host's CPU, instead of an emulated one. */
+    public boolean acceleratesLinux() {
+        // Each set of features starts with the label of its hypervisor, which includes QEMU's accelerator.
+        return (hypervisors.contains(Hypervisor.KVM) && vmmRunsLinux())
+                || cpuFeatures.stream().anyMatch(set -> set.startsWith("qemu/") && !set.startsWith("qemu/tcg "));
     }
 
     /** Returns what the user should know about running that VM here. */

@@ -93,6 +93,9 @@ public final class Kind<T> {
 
     public static final Kind<CloneEntry> CLONES = json("clones/", CloneEntry.class);
 
+    /** The time to live of VMs and snapshots, by their own keys. */
+    public static final Kind<ExpiryEntry> EXPIRIES = json("expiries/", ExpiryEntry.class);
+
     /** The current version of each secret. */
     public static final Kind<String> SECRETS = text("secrets/");
 
@@ -214,6 +217,7 @@ public final class Kind<T> {
             SNAPSHOT_SCHEDULES,
             RESTORES,
             CLONES,
+            EXPIRIES,
             SECRETS,
             SECRET_VERSIONS,
             TOKENS,

@@ -68,7 +68,8 @@ final class SavedBootCase implements LinuxCase {
             }
             NodePair.await(node.ask(Vms.RUN, vm("second")));
             String[] second = awaitIdentity(lab, "second");
-            NodePair.await(node.ask(Snapshots.CLONE, new Snapshots.Clone("second", List.of("third"), null, null)));
+            NodePair.await(
+                    node.ask(Snapshots.CLONE, new Snapshots.Clone("second", List.of("third"), null, null, null)));
             NodePair.await(node.ask(Vms.RUN, vm("fourth").put("diskSize", "11GiB")));
             List<String[]> all = List.of(first, second, awaitIdentity(lab, "third"), awaitIdentity(lab, "fourth"));
             String said = Arrays.deepToString(all.toArray());

@@ -8,6 +8,7 @@ import dev.stardust.cluster.security.NamedToken;
 import dev.stardust.ops.api.AccessControl;
 import dev.stardust.ops.api.Call;
 import dev.stardust.ops.api.Caller;
+import dev.stardust.ops.api.Renewals;
 import dev.stardust.ops.resource.Clusters;
 import dev.stardust.ops.resource.Operation;
 import dev.stardust.ops.resource.Uploads;
@@ -91,7 +92,8 @@ public final class ClusterAccess implements AccessControl {
             auditor.refused(origin, Causes.text(e));
             return CompletableFuture.failedFuture(e);
         }
-        boolean recorded = auditor.accepted(operation, call, origin);
+        boolean recorded =
+                !Renewals.includes(operation, call, this::clusterState) && auditor.accepted(operation, call, origin);
         return work.apply(admitted).whenComplete((response, failure) -> {
             if (failure == null) {
                 if (operation.equals(Clusters.ENROL)) {

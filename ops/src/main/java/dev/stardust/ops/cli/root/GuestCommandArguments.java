@@ -26,6 +26,7 @@ final class GuestCommandArguments {
             "--sockets",
             "--runtime",
             "--idle-timeout",
+            "--ttl",
             "--dedup",
             "--durability",
             "--restart-from",

@@ -42,7 +42,8 @@ final class HelpLayout {
 
     /** These groups affect only the help. Picocli's argument groups would also change the parsing. */
     private static final List<Group> RUN_OPTION_GROUPS = List.of(
-            new Group("VM options", "--name --detach --rm --label --restart --restart-from --idle-timeout --host"),
+            new Group(
+                    "VM options", "--name --detach --rm --label --restart --restart-from --idle-timeout --ttl --host"),
             new Group(
                     "Command options",
                     "--interactive --tty --env --env-file --workdir --user --entrypoint --init --stop-signal --stop-timeout"

@@ -17,6 +17,7 @@ import dev.stardust.ops.cli.network.NetworkOptions;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.cli.support.OutputOptions;
 import dev.stardust.ops.cli.support.RunErrors;
+import dev.stardust.ops.cli.support.TtlOption;
 import dev.stardust.ops.cli.terminal.GuestSessions;
 import dev.stardust.ops.cli.vm.DiskOption;
 import dev.stardust.ops.cli.vm.HostDirectoryPlacement;
@@ -249,6 +250,9 @@ public final class RunCommand implements Callable<Integer> {
             paramLabel = "DURATION",
             description = "Put the VM to sleep when it has been idle this long, such as 30s or 5m (default: never).")
     private String idleTimeout;
+
+    @Mixin
+    private TtlOption ttl;
 
     @Option(
             names = "--host",
@@ -512,6 +516,7 @@ public final class RunCommand implements Callable<Integer> {
         put(vm, "restart", restart);
         put(vm, "restartFrom", restartFrom);
         put(vm, "idleTimeout", idleTimeout);
+        put(vm, "ttlS", ttl.seconds());
         vm.putAll(network.fields(image));
         if (!images.isEmpty()) {
             vm.put("disks", images.stream().map(DiskOption::parse).toList());

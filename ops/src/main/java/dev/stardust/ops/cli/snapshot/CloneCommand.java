@@ -7,6 +7,7 @@ import dev.stardust.ops.cli.network.NetworkOptions;
 import dev.stardust.ops.cli.support.Interruption;
 import dev.stardust.ops.cli.support.ResultCommand;
 import dev.stardust.ops.cli.support.RunErrors;
+import dev.stardust.ops.cli.support.TtlOption;
 import dev.stardust.ops.cli.vm.PsCommand;
 import dev.stardust.ops.resource.Deployments.Plan;
 import dev.stardust.ops.resource.Snapshots;
@@ -58,6 +59,9 @@ public final class CloneCommand extends ResultCommand<Plan> {
     @Mixin
     private NetworkOptions network;
 
+    @Mixin
+    private TtlOption ttl;
+
     @Override
     protected Plan fetch(ApiClient client) {
         if (count < 1) {
@@ -68,8 +72,8 @@ public final class CloneCommand extends ResultCommand<Plan> {
         }
         Map<String, Object> fields = network.fields(false);
         List<String> names = name != null && count == 1 ? List.of(name) : numbered(client);
-        Snapshots.Clone request =
-                new Snapshots.Clone(of, names, host, fields.isEmpty() ? null : ApiClient.JSON.valueToTree(fields));
+        Snapshots.Clone request = new Snapshots.Clone(
+                of, names, host, fields.isEmpty() ? null : ApiClient.JSON.valueToTree(fields), ttl.seconds());
         return Interruption.noting(
                 "cloning continues in the background: see 'stardust job ls'",
                 () -> RunErrors.withOptionNames(() -> Jobs.run(client, Snapshots.CLONE, request, of, state -> {})));

@@ -7,6 +7,7 @@ import dev.stardust.ops.cli.context.Units;
 import dev.stardust.ops.cli.support.Interruption;
 import dev.stardust.ops.cli.support.ResultCommand;
 import dev.stardust.ops.cli.support.TextTable;
+import dev.stardust.ops.cli.support.TtlOption;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.ops.resource.Snapshots;
 import dev.stardust.ops.resource.Snapshots.Inspected;
@@ -19,6 +20,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -113,6 +115,9 @@ public final class SnapshotCommand {
                         "Include the vCPU state. Without it, the memory is omitted too (default: true if the memory and the devices are included).")
         private Boolean includeCpuState;
 
+        @Mixin
+        private TtlOption ttl;
+
         @Spec
         private CommandSpec spec;
 
@@ -124,7 +129,15 @@ public final class SnapshotCommand {
                             client,
                             Snapshots.CREATE,
                             new Snapshots.Create(
-                                    name, message, quiesce, type, level, withMemory, includeDevices, includeCpuState),
+                                    name,
+                                    message,
+                                    quiesce,
+                                    type,
+                                    level,
+                                    withMemory,
+                                    includeDevices,
+                                    includeCpuState,
+                                    ttl.seconds()),
                             vm,
                             state -> {},
                             vm));

@@ -173,12 +173,16 @@ public final class BackupRestorer {
             // A node of 0.4 would take the copy for a clone, and remove its volumes with it.
             current().requireLevel(HostEntry.SAFE_DEFAULTS_LEVEL);
         }
+        if (!backup.keys(Kind.EXPIRIES).isEmpty()) {
+            current().requireLevel(HostEntry.EXPIRY_LEVEL);
+        }
         if (!current().find(Kind.SETTINGS, startedSetting()).equals(Optional.of(source.backup()))) {
             requireNoConflicts();
         }
         assignHosts();
         warnings.addAll(backup.warnings());
         warnings.addAll(new RestoredClones(backup).warnings());
+        warnings.addAll(new RestoredExpiries(backup).warnings());
         warnings.addAll(ingress.warnings(current(), hasKey ? null : IMPORT_KEY));
         if (!hasKey && !backup.keys(Kind.MEMORIES).isEmpty()) {
             warnings.add("persistent memory starts empty, because this cluster has another key. To keep it, first "
@@ -267,7 +271,11 @@ public final class BackupRestorer {
         omitted.forEach((vm, why) -> warnings.add("stopped VM " + vm + " was restored only as a snapshot: " + why));
         // The reserve would refuse the VMs in a cluster with fewer hosts.
         putMissing(List.of(RESERVE));
-        // No clone expires until the restore has finished.
+        // Nothing expires until the restore has finished.
+        RestoredExpiries expiries = new RestoredExpiries(backup);
+        expiries.owners()
+                .forEach(owner -> await(
+                        stateCache.change("renewing " + owner, clusterState -> expiries.renewal(clusterState, owner))));
         new RestoredClones(backup)
                 .ttlS()
                 .forEach((clone, ttlS) -> await(stateCache.change(
@@ -342,6 +350,7 @@ public final class BackupRestorer {
         boolean networkInUse = !NetworkMember.all(current()).isEmpty();
         List<String> keys = backup.entries().keySet().stream()
                 .filter(key -> !key.equals(SUBNET) && !key.equals(RESERVE) && !key.equals(RestoredIngress.SETTINGS))
+                .filter(key -> !RestoredExpiries.isOfExisting(key, kvStore.now()))
                 .filter(key -> !(networkInUse && key.equals(NETWORK_ENCRYPTION)))
                 .filter(key -> hasKey
                         || Stream.of(Kind.MEMORIES, Kind.SECRETS, Kind.SECRET_VERSIONS, Kind.ISSUERS, Kind.CERTIFICATES)

@@ -54,6 +54,7 @@ public record BackupState(
             Kind.SNAPSHOT_FILES,
             Kind.SNAPSHOT_SCHEDULES,
             Kind.CLONES,
+            Kind.EXPIRIES,
             Kind.QUOTAS,
             Kind.SECRETS,
             Kind.SECRET_VERSIONS,

@@ -6,6 +6,7 @@ import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.ops.api.ApiServer;
 import dev.stardust.ops.api.Call;
 import dev.stardust.ops.api.Caller;
+import dev.stardust.ops.api.Renewals;
 import dev.stardust.ops.cluster.event.RequestDescriptions;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Operation;
@@ -50,6 +51,9 @@ final class RequestAudit {
             Operation<Q, A> operation,
             Call<Q> call,
             Supplier<CompletionStage<A>> work) {
+        if (Renewals.includes(operation, call, stateCache::now)) {
+            return work.get();
+        }
         Matcher first = PATH_PARAMETER.matcher(operation.path());
         boolean namedInPath = first.find() && !call.all(first.group(1)).isEmpty();
         String name = namedInPath ? call.word(first.group(1)) : nameInBody(operation, call);

@@ -55,7 +55,6 @@ import dev.stardust.ops.setup.config.Settings;
 import dev.stardust.ops.workload.bundle.BundlePacker;
 import dev.stardust.ops.workload.bundle.BundleReader;
 import dev.stardust.ops.workload.bundle.BundleRunner;
-import dev.stardust.ops.workload.deployment.CloneExpiry;
 import dev.stardust.ops.workload.deployment.DeploymentChanges;
 import dev.stardust.ops.workload.deployment.DeploymentData;
 import dev.stardust.ops.workload.deployment.DeploymentRestorer;
@@ -70,6 +69,8 @@ import dev.stardust.ops.workload.deployment.SpecResolver;
 import dev.stardust.ops.workload.deployment.VmStarter;
 import dev.stardust.ops.workload.effects.RemovalEffects;
 import dev.stardust.ops.workload.effects.VmEffects;
+import dev.stardust.ops.workload.expiry.ExpiryMonitor;
+import dev.stardust.ops.workload.expiry.ExpiryService;
 import dev.stardust.ops.workload.guest.GuestCommands;
 import dev.stardust.ops.workload.guest.GuestConsole;
 import dev.stardust.ops.workload.guest.GuestCopies;
@@ -222,6 +223,7 @@ public final class ServiceWiring {
         MemoryService memory = new MemoryService(stateCache, vmClient);
         GuestSessions sessions = new GuestSessions(stateCache, hostClient);
         new VmRoutes(vms).addTo(routes);
+        new ExpiryRoutes(new ExpiryService(stateCache)).addTo(routes);
         new DryRunRoutes(new VmEffects(stateCache, hostClient, vms), new RemovalEffects(stateCache)).addTo(routes);
         new NetworkRoutes(new NetworkService(stateCache, hostClient)).addTo(routes);
         new IngressRoutes(new IngressService(stateCache, keys, io)).addTo(routes);
@@ -356,11 +358,13 @@ public final class ServiceWiring {
                 new NetworkService(stateCache, hostClient));
     }
 
-    /** Returns what the removal of expired clones needs. */
-    public static CloneExpiry.Services cloneExpiry(Settings settings, NodeRuntime member) {
-        return new CloneExpiry.Services(
-                member.stateCache(), member.maintenance().events(), () -> new ServiceWiring(settings, () -> member)
-                        .teardown());
+    /** Returns what the removal of expired objects needs. */
+    public static ExpiryMonitor.Services expiry(Settings settings, NodeRuntime member) {
+        return new ExpiryMonitor.Services(
+                member.stateCache(),
+                member.maintenance().events(),
+                () -> new ServiceWiring(settings, () -> member).teardown(),
+                () -> new ServiceWiring(settings, () -> member).vmService());
     }
 
     private DeploymentTeardown teardown() {

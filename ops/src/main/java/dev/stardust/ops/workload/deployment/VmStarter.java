@@ -28,6 +28,7 @@ import dev.stardust.vm.spec.DeploymentSpec;
 import dev.stardust.vm.spec.RunPolicy;
 import dev.stardust.vm.state.ClusterState;
 import dev.stardust.vm.state.DeploymentStatus;
+import dev.stardust.vm.state.ExpiryEntry;
 import dev.stardust.vm.state.HostEntry;
 import dev.stardust.vm.state.Kind;
 import dev.stardust.vm.state.Revision;
@@ -69,7 +70,7 @@ public record VmStarter(
     }
 
     /**
-     * Runs one VM. The request has the fields of an entry of {@code vms}, plus {@code host}, {@code remove} and {@code disconnected}. With {@code service}, it is a {@link OneOffVm}.
+     * Runs one VM. The request has the fields of an entry of {@code vms}, plus {@code host}, {@code remove}, {@code ttlS} and {@code disconnected}. With {@code service}, it is a {@link OneOffVm}.
      *
      * @param moment an unregistered snapshot to start from, or null
      */
@@ -85,14 +86,15 @@ public record VmStarter(
         vm.remove("remove");
         boolean disconnected = vm.path("disconnected").asBoolean();
         vm.remove("disconnected");
+        DeployOptions options = DeployOptions.expiring(ttlS(vm.remove("ttlS")));
         if (vm.has("service")) {
-            return runService(vm, host, passes, job);
+            return runService(vm, host, passes, options, job);
         }
         if (!vm.has("memory") && !vm.has("base")) {
             vm.put("memory", RUN_MEMORY);
         }
         if (moment == null && !vm.has("base")) {
-            return run(vm, host, passes, null, job);
+            return run(vm, host, passes, options, null, job);
         }
         return stateCache.get().current().thenCompose(state -> {
             Optional.ofNullable(moment)
@@ -103,11 +105,23 @@ public record VmStarter(
                         }
                         CopyNetworks.complete(state, vm, source.spec());
                     });
-            return run(vm, host, passes, moment, job);
+            return run(vm, host, passes, options, moment, job);
         });
     }
 
-    private CompletionStage<Plan> runService(ObjectNode request, String host, boolean passes, Job job) {
+    private Integer ttlS(JsonNode field) {
+        if (field == null || field.isNull()) {
+            return null;
+        }
+        if (!field.isIntegralNumber() || !field.canConvertToInt()) {
+            throw new ClusterException(ErrorCode.USAGE, "'ttlS' must be a whole number of seconds, such as 3600");
+        }
+        ExpiryEntry.requireValid(stateCache.get().now(), field.intValue());
+        return field.intValue();
+    }
+
+    private CompletionStage<Plan> runService(
+            ObjectNode request, String host, boolean passes, DeployOptions options, Job job) {
         String deployment = request.path("service").path("deployment").asText();
         return stateCache
                 .get()
@@ -129,11 +143,12 @@ public record VmStarter(
                                                 .build())
                                         .map(entry -> passes ? entry.thatPasses() : entry)
                                         .toList()),
-                        DeployOptions.CAREFUL,
+                        options,
                         job::partial));
     }
 
-    private CompletionStage<Plan> run(ObjectNode vm, String host, boolean passes, SnapshotEntry moment, Job job) {
+    private CompletionStage<Plan> run(
+            ObjectNode vm, String host, boolean passes, DeployOptions options, SnapshotEntry moment, Job job) {
         DeploymentSpec spec = SpecParser.parseOne(
                 vm, DeployOverrides.NONE.withNetwork(job.caller().defaultNetwork()));
         if (spec.vms().get(0).rules().schedule() != null) {
@@ -170,7 +185,7 @@ public record VmStarter(
                                     .map(entry -> source == null ? entry : source.inheritedBy(entry, vm::has))
                                     .toList());
                 })
-                .thenCompose(wanted -> submit("", wanted, DeployOptions.CAREFUL, job::partial));
+                .thenCompose(wanted -> submit("", wanted, options, job::partial));
     }
 
     /** Starts or recreates individual VMs without deploying a file. */

@@ -13,6 +13,7 @@ import dev.stardust.scheduler.snapshot.SnapshotCoordinator;
 import dev.stardust.vm.spec.SnapshotOptions;
 import dev.stardust.vm.spec.StoredSave;
 import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.ExpiryEntry;
 import dev.stardust.vm.state.Kind;
 import dev.stardust.vm.state.ResolvedSpec;
 import dev.stardust.vm.state.SnapshotEntry;
@@ -77,7 +78,8 @@ public record SnapshotService(Supplier<StateCache> stateCache, Supplier<Snapshot
                 entry.spec().id(),
                 notes(state, name, entry),
                 entry.copiedBytes(),
-                (regions != null && regions.exists()) ? true : null);
+                (regions != null && regions.exists()) ? true : null,
+                ExpiryEntry.ofSnapshot(state, name).map(ExpiryEntry::expires).orElse(null));
     }
 
     private static List<String> notes(ClusterState state, String name, SnapshotEntry entry) {
@@ -113,7 +115,7 @@ public record SnapshotService(Supplier<StateCache> stateCache, Supplier<Snapshot
                 ? vms.devices(vm).thenApply(told -> new Part(type, Api.JSON.valueToTree(told)))
                 : CompletableFuture.completedStage(null);
         return part.thenApply(alone -> new SnapshotCoordinator.Label(
-                        request.name(), request.message(), type.equals("full"), false, alone))
+                        request.name(), request.message(), type.equals("full"), false, alone, false, request.ttlS()))
                 .thenCompose(label -> request.withMemory() == null
                         ? snapshots.get().create(vm, how, label)
                         : snapshots.get().createWithMemory(vm, how.level(), label, request.withMemory()))

@@ -13,6 +13,7 @@ import dev.stardust.scheduler.request.DeployOptions;
 import dev.stardust.scheduler.snapshot.SnapshotCoordinator;
 import dev.stardust.vm.spec.SnapshotOptions;
 import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.ExpiryEntry;
 import dev.stardust.vm.state.Kind;
 import dev.stardust.vm.state.ResolvedSpec;
 import dev.stardust.vm.state.SnapshotEntry;
@@ -39,6 +40,7 @@ public record VmCloner(Supplier<StateCache> stateCache, Supplier<SnapshotCoordin
             // The state that admitted the request may have lacked a new snapshot.
             SpecRights.requireCloneSource(job.caller(), state, request.of());
             request.names().forEach(name -> requireFree(state, name));
+            ExpiryEntry.requireValid(state, request.ttlS());
             SnapshotEntry snapshot = state.all(Kind.SNAPSHOTS).get(request.of());
             // Invalid options are refused before the VM is paused.
             Map<String, List<ResolvedSpec.Nic>> networks = networks(state, request, snapshot);
@@ -57,7 +59,7 @@ public record VmCloner(Supplier<StateCache> stateCache, Supplier<SnapshotCoordin
                             .map(name -> cloneOf(source, request.of(), name, host, networks.get(name))
                                     .at(snapshot == null ? null : request.of()))
                             .toList(),
-                    DeployOptions.CAREFUL,
+                    DeployOptions.expiring(request.ttlS()),
                     job));
         });
     }

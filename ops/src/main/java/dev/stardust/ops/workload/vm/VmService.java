@@ -253,11 +253,17 @@ public record VmService(
     }
 
     public CompletionStage<Named> remove(String vm, boolean force) {
+        return remove(vm, force, null);
+    }
+
+    /** See {@link Remove#owner}. */
+    public CompletionStage<Named> remove(String vm, boolean force, String owner) {
         SchedulerClient leader = this.leader.get();
         CompletionStage<Void> settled = force
                 ? MigrationCanceller.settle(stateCache.get(), actors.get(), hostClient.get(), vm)
                 : CompletableFuture.completedStage(null);
-        return settled.thenCompose(done -> leader.decide("removing " + vm, replyTo -> new Remove(vm, force, replyTo)))
+        return settled.thenCompose(
+                        done -> leader.decide("removing " + vm, replyTo -> new Remove(vm, force, replyTo, owner)))
                 .thenApply(done -> new Named(vm));
     }
 }

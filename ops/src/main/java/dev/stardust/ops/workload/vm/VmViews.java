@@ -21,6 +21,7 @@ import dev.stardust.vm.spec.StoredBootFile;
 import dev.stardust.vm.spec.Workload;
 import dev.stardust.vm.state.ClusterState;
 import dev.stardust.vm.state.DeploymentStatus;
+import dev.stardust.vm.state.ExpiryEntry;
 import dev.stardust.vm.state.HostState;
 import dev.stardust.vm.state.Kind;
 import dev.stardust.vm.state.NetworkMember;
@@ -238,7 +239,8 @@ public final class VmViews {
                 known ? view.operation() : null,
                 NetworkMember.find(state, name).map(NetworkMember::addressText).orElse(null),
                 VmCondition.of(state, name, told, System.currentTimeMillis()).crash(),
-                rules.has(Startup.Role.JOB) ? true : null);
+                rules.has(Startup.Role.JOB) ? true : null,
+                ExpiryEntry.ofVm(state, name).map(ExpiryEntry::expires).orElse(null));
     }
 
     private static String reason(VmView view) {

@@ -231,8 +231,8 @@ class SpecRightsTest {
         assertForbidden(() -> SpecRights.requireControl(caller, vm), reason);
         assertEquals("", WorkerGroups.of(vm, List.of(token(Role.OPERATOR, "own", ALL))));
         for (Executable copy : List.<Executable>of(
-                admit(caller, state, Snapshots.CLONE, new Snapshots.Clone("own", List.of("own-2"), null, null)),
-                admit(caller, state, Snapshots.CLONE, new Snapshots.Clone("saved", List.of("own-2"), null, null)),
+                admit(caller, state, Snapshots.CLONE, new Snapshots.Clone("own", List.of("own-2"), null, null, null)),
+                admit(caller, state, Snapshots.CLONE, new Snapshots.Clone("saved", List.of("own-2"), null, null, null)),
                 admit(caller, state, Snapshots.RESTORE, new Snapshots.Restore("saved", false)),
                 admit(caller, state, Snapshots.DIFF, new Snapshots.Compared(null)),
                 admit(caller, state, Snapshots.DIFF, new Snapshots.Compared("saved")),

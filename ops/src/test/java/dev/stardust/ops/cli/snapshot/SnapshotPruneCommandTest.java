@@ -12,7 +12,7 @@ import org.junit.jupiter.api.Test;
 final class SnapshotPruneCommandTest {
     private static Snapshot snapshot(String name, String... notes) {
         String vmId = List.of(notes).contains(Snapshots.EARLIER_VM) ? "earlier" : "present";
-        return new Snapshot(name, "web", "", null, null, 64, 0, 0, null, vmId, List.of(notes), null, null);
+        return new Snapshot(name, "web", "", null, null, 64, 0, 0, null, vmId, List.of(notes), null, null, null);
     }
 
     @Test
