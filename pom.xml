@@ -41,6 +41,8 @@
     <errorprone.version>2.42.0</errorprone.version>
     <jackson.version>2.21.6</jackson.version>
     <javalin.version>6.7.0</javalin.version>
+    <!-- The version that Javalin depends on. -->
+    <jetty.version>11.0.25</jetty.version>
     <jmh.version>1.37</jmh.version>
     <logback.version>1.5.18</logback.version>
     <micrometer.version>1.15.5</micrometer.version>
@@ -266,6 +268,11 @@
         <groupId>io.javalin</groupId>
         <artifactId>javalin</artifactId>
         <version>${javalin.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>org.eclipse.jetty</groupId>
+        <artifactId>jetty-unixdomain-server</artifactId>
+        <version>${jetty.version}</version>
       </dependency>
       <dependency>
         <groupId>me.tongfei</groupId>
