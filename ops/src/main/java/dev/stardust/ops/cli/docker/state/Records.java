@@ -59,7 +59,7 @@ public final class Records<T> {
         put(key, value, true);
     }
 
-    /** @param durable whether the write must survive a power failure; otherwise the object ends with the process */
+    /** Unless it is {@code durable}, the object ends with the process. */
     public synchronized void put(String key, T value, boolean durable) {
         try {
             if (durable) {
