@@ -28,7 +28,7 @@ public final class Events {
     private final Deque<Event> latest = new ArrayDeque<>();
     private long count;
 
-    /** @param type {@code container}, {@code image}, {@code network} or {@code volume} */
+    /** Records an event, whose type is {@code container}, {@code image}, {@code network} or {@code volume}. */
     public synchronized void publish(String type, String action, String id, Map<String, String> attributes) {
         latest.add(new Event(++count, Instant.now(), type, action, id, attributes));
         if (latest.size() > KEPT) {
