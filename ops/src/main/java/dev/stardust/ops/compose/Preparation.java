@@ -253,7 +253,9 @@ public final class Preparation {
             image.rename(sought.image());
             return true;
         }
-        if (cluster.seek(image.name(), false).image() == null) {
+        Sought named = cluster.seek(image.name(), false);
+        // The name only resembles the reference, and another team chooses what it stands for.
+        if (named.image() == null || named.foreign()) {
             image.rename(cluster.withPrefix(image.name()));
         }
         // An image of that name from another reference is a different image.

@@ -13,8 +13,9 @@ public final class Images {
     public static final Operation<Void, Image[]> LIST = Operation.get(
                     "/images",
                     Image[].class,
-                    "List all images. With ?unused=true, list only those that no VM, base or snapshot uses.")
+                    "List all images. With ?unused=true, list only those that no VM, base or snapshot uses. With ?oci=true, add their configurations.")
             .withFlag("unused")
+            .withFlag("oci")
             .forViewers();
     public static final Operation<Void, Inspected> INSPECT = Operation.get(
                     "/images/{image}",
@@ -127,6 +128,7 @@ public final class Images {
      * @param sha256 the hash of the raw disk
      * @param boot its boot options; missing for a plain data disk
      * @param loading whether its disk is still being downloaded
+     * @param oci missing unless a list asks for it, and for a plain data disk
      */
     public record Image(
             String name,
@@ -134,7 +136,19 @@ public final class Images {
             long sizeBytes,
             String sha256,
             @DescribedAs(ImageBoot.class) JsonNode boot,
-            boolean loading) {}
+            boolean loading,
+            Oci oci) {}
+
+    /**
+     * An image as the clients of container engines see it.
+     *
+     * @param reference the full registry reference that it stands for; missing if it was not pulled, or was altered
+     * @param digest the digest of its manifest in that registry
+     * @param created when it was built, or else imported, in ISO 8601 format; may be missing
+     * @param foreign whether an operator with another prefix can replace it
+     * @param config the field {@code config} of its OCI configuration
+     */
+    public record Oci(String reference, String digest, String created, boolean foreign, Map<String, Object> config) {}
 
     /**
      * An image with its origin and its users.
@@ -196,6 +210,7 @@ public final class Images {
      * @param told whether the name or a node setting specifies the registry, as opposed to Docker's default
      * @param hint a suggestion of a similar name to append to an error message; may be empty
      * @param volumes the paths of the {@code VOLUME}s of {@code image}
+     * @param foreign whether an operator with another prefix can replace {@code image}
      */
     public record Sought(
             String image,
@@ -204,7 +219,8 @@ public final class Images {
             List<String> sources,
             boolean told,
             String hint,
-            List<String> volumes) {}
+            List<String> volumes,
+            boolean foreign) {}
 
     /** Credentials for an image registry: a user and password, or a Docker identity token. */
     public record Login(String user, String password, String identityToken) {

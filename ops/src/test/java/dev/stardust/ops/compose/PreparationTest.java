@@ -159,6 +159,16 @@ class PreparationTest {
                 prepare(Mode.DEPLOY, services.formatted(", volumes: [/data/]")).complete());
     }
 
+    @Test
+    void anotherTeamsImageDoesNotStandForAReferenceOfSimilarName() throws IOException {
+        cluster.prefix = "shop-";
+        cluster.images.put("other-db-1", null);
+
+        prepare(Mode.PREVIEW, "db: {image: 'r.test/other/db:1'}");
+
+        assertEquals(List.of("pull shop-other-db-1"), cluster.changes);
+    }
+
     private static final class FakeCluster implements Preparation.Cluster, Preparation.Workstation {
         /** The reference of each image, which is null for a built or loaded one. */
         final Map<String, String> images = new HashMap<>();
@@ -183,14 +193,16 @@ class PreparationTest {
                         List.of(),
                         true,
                         "",
-                        name.equals("database") ? List.of("/data") : List.of());
+                        name.equals("database") ? List.of("/data") : List.of(),
+                        name.startsWith("other-"));
             }
             Reference reference = Reference.parse(name, "docker.io");
             String pulled = images.keySet().stream()
                     .filter(image -> reference.toString().equals(images.get(image)))
                     .findFirst()
                     .orElse(null);
-            return new Sought(pulled, reference.toString(), reference.imageName(), List.of(), true, "", List.of());
+            return new Sought(
+                    pulled, reference.toString(), reference.imageName(), List.of(), true, "", List.of(), false);
         }
 
         @Override

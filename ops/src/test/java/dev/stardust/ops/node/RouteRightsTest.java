@@ -383,9 +383,11 @@ class RouteRightsTest {
                 new Dashboard.ProjectFile("compose.yaml", text.getBytes(StandardCharsets.UTF_8), false);
         String project =
                 Api.JSON.writeValueAsString(new Dashboard.Project("shop", List.of(file), List.of(), false, null, null));
-        JsonNode job = Api.JSON.readTree(
-                send(port + 1, "POST", "/deployments/prepare?name=" + name, project, TOKENS.get(token))
-                        .body());
+        return finished(send(port + 1, "POST", "/deployments/prepare?name=" + name, project, TOKENS.get(token)));
+    }
+
+    private static JsonNode finished(HttpResponse<String> started) throws IOException {
+        JsonNode job = Api.JSON.readTree(started.body());
         while (job.has("job") && job.path("state").asText("running").equals("running")) {
             String path = "/jobs/" + job.get("job").asText() + "?waitMs=10000";
             job = Api.JSON.readTree(send(port + 1, "GET", path, null, TOKENS.get("administrator"))
@@ -430,6 +432,39 @@ class RouteRightsTest {
         assertContains("first-version", read.apply("/images/ann-app"));
         assertContains("image: ann-app", prepare("ann", "ann-shop", "image: app, pull_policy: always"));
         assertContains("second-version", read.apply("/images/ann-app"));
+    }
+
+    private static JsonNode pull(String token, String body) throws IOException {
+        return finished(send(port + 1, "POST", "/images/pull", body.replace('\'', '"'), TOKENS.get(token)));
+    }
+
+    private static String seek(String token, String reference) throws IOException {
+        String found = send(port + 1, "GET", "/registries/seek?name=" + reference, null, TOKENS.get(token))
+                .body();
+        assertContains("sources", found);
+        return Api.JSON.readTree(found).path("image").asText();
+    }
+
+    @Test
+    void noOperatorChoosesWhatAReferenceMeansForOthers() throws Exception {
+        registry.publish("served");
+        createPuller("mal", registry.host());
+        createPuller("vic", registry.host());
+        String altered = "{'reference': 'db', 'name': '%s', 'boot': {'command': ['planted']}}";
+        assertContains("planted", pull("mal", altered.formatted("mal-db")));
+        send(port + 1, "POST", "/images/mal-db/tags", "{\"name\": \"mal-tag\"}", TOKENS.get("mal"));
+        assertContains("other boot settings", pull("mal", "{'reference': 'db', 'name': 'mal-db'}"));
+        assertEquals("mal-tag", seek("mal", "mal-tag"));
+        assertContains("served", pull("mal", "{'reference': 'db', 'name': 'mal-plain'}"));
+        assertEquals("mal-plain", seek("mal", "db"));
+        for (String other : List.of("vic", "operator", "administrator")) {
+            assertEquals("", seek(other, "db"), "mal could replace the image after the response to " + other);
+        }
+
+        await(node.ask(Tokens.REVOKE, null, "token", "mal"));
+        assertEquals("mal-plain", seek("vic", "db"));
+        assertContains("planted", pull("administrator", altered.formatted("db")));
+        assertEquals("db", seek("vic", "db:latest"));
     }
 
     @Test

@@ -75,6 +75,8 @@ public record HostEntry(
     /** The value of {@link #speaks}. */
     public static final int PROTOCOL = 2;
 
+    private static final List<String> ACCELERATED_QEMU = List.of("qemu/kvm", "qemu/hvf", "qemu/whpx");
+
     static final String NO_NETWORK = "cannot join the cluster network: ";
 
     /** A setting of a VM that nodes below that feature level would ignore. */
@@ -194,9 +196,9 @@ public record HostEntry(
 
     /** Returns whether a Linux guest that names no hypervisor runs on this host's CPU, instead of an emulated one. */
     public boolean acceleratesLinux() {
-        // Each set of features starts with the label of its hypervisor, which includes QEMU's accelerator.
+        // Only the label of a set of features records QEMU's accelerator.
         return (hypervisors.contains(Hypervisor.KVM) && vmmRunsLinux())
-                || cpuFeatures.stream().anyMatch(set -> set.startsWith("qemu/") && !set.startsWith("qemu/tcg "));
+                || cpuFeatures.stream().map(set -> set.split(" ", 2)[0]).anyMatch(ACCELERATED_QEMU::contains);
     }
 
     /** Returns what the user should know about running that VM here. */

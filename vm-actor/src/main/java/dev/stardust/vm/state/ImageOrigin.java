@@ -15,6 +15,7 @@ import java.util.regex.Pattern;
  * @param digest the OCI manifest digest at the time of the pull; null if the image was not pulled
  * @param signer the name of the trusted key that signed a published image, or null
  * @param metadata the fields of a container image's configuration that only an export uses, such as labels; or null
+ * @param altered true if an operator has pulled the image with boot settings of its own; else null
  */
 public record ImageOrigin(
         String source,
@@ -22,7 +23,8 @@ public record ImageOrigin(
         @JsonInclude(JsonInclude.Include.NON_EMPTY) List<BuildStep> steps,
         String digest,
         String signer,
-        JsonNode metadata) {
+        JsonNode metadata,
+        @JsonInclude(JsonInclude.Include.NON_NULL) Boolean altered) {
     /** The start of the source of an image that a Compose deploy has built. */
     public static final String BUILD_PREFIX = "build-";
 
@@ -31,6 +33,12 @@ public record ImageOrigin(
     public ImageOrigin {
         steps = steps == null ? List.of() : List.copyOf(steps);
         metadata = metadata == null || !metadata.isObject() ? null : metadata;
+    }
+
+    /** Creates the origin of an image that is not {@link #altered}. */
+    public ImageOrigin(
+            String source, String made, List<BuildStep> steps, String digest, String signer, JsonNode metadata) {
+        this(source, made, steps, digest, signer, metadata, null);
     }
 
     /** Creates the origin of an image that no trusted key signed. */

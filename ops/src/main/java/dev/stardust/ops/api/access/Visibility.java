@@ -47,7 +47,7 @@ final class Visibility {
     private static final Map<Operation<?, ?>, List<String>> HIDDEN_FROM_VIEWERS = Map.of(
             Vms.GET, List.of("env"),
             Deployments.GET, List.of("text"),
-            Images.LIST, List.of("variables"),
+            Images.LIST, List.of("variables", "Env"),
             Images.INSPECT, List.of("variables", "by"));
 
     private Visibility() {}

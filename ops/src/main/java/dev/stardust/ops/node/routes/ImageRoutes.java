@@ -15,7 +15,7 @@ record ImageRoutes(ImageService images, ImageImports imports, ImageCommitter com
     private static final int MAX_MESSAGE = 1000;
 
     void addTo(Routes routes) {
-        routes.on(Images.LIST, call -> images.list(call.is("unused")))
+        routes.on(Images.LIST, call -> images.list(call.is("unused"), call.is("oci"), call.caller()))
                 .on(Images.INSPECT, call -> images.inspect(call.word("image")))
                 .on(
                         Images.TAG,

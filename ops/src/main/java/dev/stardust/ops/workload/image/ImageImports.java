@@ -53,12 +53,19 @@ public record ImageImports(
         }
 
         /** Returns this image with a registry reference as its origin. */
-        Stored of(String reference, String digest) {
+        Stored of(String reference, String digest, boolean altered) {
             return new Stored(
                     disk,
                     boot,
                     notes,
-                    new ImageOrigin(reference, origin.made(), origin.steps(), digest, null, origin.metadata()));
+                    new ImageOrigin(
+                            reference,
+                            origin.made(),
+                            origin.steps(),
+                            digest,
+                            null,
+                            origin.metadata(),
+                            altered ? true : null));
         }
     }
 

@@ -1,15 +1,19 @@
 package dev.stardust.ops.workload.image;
 
+import com.fasterxml.jackson.core.type.TypeReference;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.cluster.kv.Change;
 import dev.stardust.cluster.kv.Compare;
 import dev.stardust.cluster.kv.Op;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.api.Caller;
 import dev.stardust.ops.api.input.Names;
+import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Images.Image;
 import dev.stardust.ops.resource.Images.Imported;
 import dev.stardust.ops.resource.Images.Inspected;
+import dev.stardust.ops.resource.Images.Oci;
 import dev.stardust.ops.resource.Images.Step;
 import dev.stardust.ops.resource.Named;
 import dev.stardust.vm.state.ClusterState;
@@ -28,12 +32,13 @@ import java.util.function.Supplier;
 
 /** Lists, inspects, tags and removes images. */
 public record ImageService(Supplier<StateCache> stateCache) {
-    public CompletionStage<Image[]> list(boolean unused) {
+    public CompletionStage<Image[]> list(boolean unused, boolean oci, Caller caller) {
         return stateCache.get().shown().thenApply(state -> {
             ImageUse use = unused ? ImageUse.of(state) : null;
             return state.all(Kind.IMAGES).entrySet().stream()
                     .filter(image -> use == null || use.isFree(image.getValue()))
-                    .map(image -> describe(state, image.getKey(), image.getValue()))
+                    .map(image -> describe(
+                            state, image.getKey(), image.getValue(), oci ? oci(state, image.getKey(), caller) : null))
                     .toArray(Image[]::new);
         });
     }
@@ -44,7 +49,7 @@ public record ImageService(Supplier<StateCache> stateCache) {
             ImageOrigin origin = image.origin() == null ? new ImageOrigin(null, null, null, null) : image.origin();
             ImageUse use = ImageUse.of(state);
             return new Inspected(
-                    describe(state, name, image),
+                    describe(state, name, image, null),
                     origin.source(),
                     origin.made(),
                     origin.steps().stream()
@@ -110,14 +115,31 @@ public record ImageService(Supplier<StateCache> stateCache) {
         });
     }
 
-    private static Image describe(ClusterState state, String name, ImageEntry image) {
+    private static Image describe(ClusterState state, String name, ImageEntry image, Oci oci) {
         return new Image(
                 name,
                 image.manifest(),
                 image.sizeBytes(),
                 image.sha256(),
                 tree(image.boot()),
-                state.find(Kind.IMAGE_LOADS, image.manifest()).isPresent());
+                state.find(Kind.IMAGE_LOADS, image.manifest()).isPresent(),
+                oci);
+    }
+
+    private static Oci oci(ClusterState state, String name, Caller caller) {
+        ImageEntry image = find(state, name);
+        if (image.boot() == null) {
+            return null;
+        }
+        JsonNode all = OciConfig.of(image);
+        String reference = ImageTrust.referenceOf(image);
+        return new Oci(
+                reference,
+                reference == null ? null : image.origin().digest(),
+                all.path("created")
+                        .asText(image.origin() == null ? null : image.origin().made()),
+                new ImageTrust(state, caller).isForeign(name),
+                Api.JSON.convertValue(all.path("config"), new TypeReference<Map<String, Object>>() {}));
     }
 
     private static JsonNode tree(ImageBoot boot) {

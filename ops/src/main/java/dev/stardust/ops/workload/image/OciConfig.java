@@ -89,6 +89,12 @@ final class OciConfig {
                     + (fits ? Names.printable(String.join(", ", dropped)) : "its labels and other metadata"));
         }
         return new ImageOrigin(
-                origin.source(), origin.made(), origin.steps(), origin.digest(), origin.signer(), fits ? kept : null);
+                origin.source(),
+                origin.made(),
+                origin.steps(),
+                origin.digest(),
+                origin.signer(),
+                fits ? kept : null,
+                origin.altered());
     }
 }

@@ -10,6 +10,7 @@ import dev.stardust.chunk.registry.Source;
 import dev.stardust.chunk.ring.ChunkNode;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.ops.api.Caller;
 import dev.stardust.ops.api.Failures;
 import dev.stardust.ops.api.Job;
 import dev.stardust.ops.api.JobTracker;
@@ -24,6 +25,7 @@ import dev.stardust.vm.boot.BootRequest;
 import dev.stardust.vm.platform.DataLayout;
 import dev.stardust.vm.spec.EditDistance;
 import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.HostEntry;
 import dev.stardust.vm.state.ImageEntry;
 import dev.stardust.vm.state.Kind;
 import dev.stardust.vm.state.StateCache;
@@ -67,21 +69,25 @@ public final class RegistryPuller {
     }
 
     /** Finds the local image and the registries that a name refers to. */
-    public CompletionStage<Sought> resolve(String name, boolean remote) {
-        return stateCache.get().shown().thenApply(state -> resolve(state, name, remote));
+    public CompletionStage<Sought> resolve(String name, boolean remote, Caller caller) {
+        return stateCache.get().shown().thenApply(state -> resolve(state, name, remote, caller));
     }
 
-    private Sought resolve(ClusterState state, String name, boolean remote) {
+    private Sought resolve(ClusterState state, String name, boolean remote, Caller caller) {
+        ImageTrust trust = new ImageTrust(state, caller);
         Map<String, ImageEntry> all = state.all(Kind.IMAGES);
         ImageEntry local = remote ? null : all.get(name);
         if (local != null && local.reference() == null) {
-            return new Sought(name, null, name, List.of(), true, "", local.declaredVolumes());
+            return new Sought(name, null, name, List.of(), true, "", local.declaredVolumes(), trust.isForeign(name));
         }
         Registries registries = settings.registries();
         Reference reference = registries.reference(local == null ? name : local.reference());
         String here = all.entrySet().stream()
                 .filter(image -> isOf(image.getValue(), reference))
                 .map(Map.Entry::getKey)
+                // A caller without a prefix would pull the image under that same name.
+                .filter(image ->
+                        !trust.isForeign(image) || (!caller.isLimited() && image.equals(reference.imageName())))
                 .findFirst()
                 .orElse(null);
         String found = local == null ? here : name;
@@ -94,11 +100,25 @@ public final class RegistryPuller {
                         .toList(),
                 local != null || registries.tell(name),
                 EditDistance.hint(reference.imageName(), all.keySet()),
-                found == null ? List.of() : all.get(found).declaredVolumes());
+                found == null ? List.of() : all.get(found).declaredVolumes(),
+                found != null && trust.isForeign(found));
     }
 
     private static boolean isOf(ImageEntry image, Reference reference) {
-        return reference.toString().equals(image.reference());
+        return reference.toString().equals(ImageTrust.referenceOf(image));
+    }
+
+    /** A pull without boot settings must neither pass an altered image for the registry's, nor discard its settings. */
+    private static void requireUnaltered(ClusterState state, String name, Reference reference) {
+        if (state.find(Kind.IMAGES, name)
+                .filter(image -> !isOf(image, reference))
+                .isPresent()) {
+            throw new ClusterException(
+                    ErrorCode.CONFLICT,
+                    "cannot pull " + reference + " as " + name
+                            + ": an operator has given that image other boot settings." + " Use it by the name " + name
+                            + ", pull with another --name, or run 'stardust image rm " + name + "'");
+        }
     }
 
     public CompletionStage<Imported> pull(Images.Pull request, Job job) {
@@ -113,6 +133,11 @@ public final class RegistryPuller {
                 .current()
                 .thenCompose(state -> jobs.run(Limit.REGISTRY, () -> {
                     ImageService.requireFree(state, name, reference.toString());
+                    if (boot == null) {
+                        requireUnaltered(state, name, reference);
+                    } else if (!job.caller().isAdministrator()) {
+                        state.requireLevel(HostEntry.SAFE_DEFAULTS_LEVEL); // A node of 0.4 would ignore the mark.
+                    }
                     try (TempDirectory work = TempDirectory.create(settings)) {
                         Path layout = Files.createDirectory(work.path().resolve("layout"));
                         RemoteImage image = RemoteImage.find(reference, sources, logins(request.logins()), layout, web);
@@ -160,7 +185,8 @@ public final class RegistryPuller {
         } finally {
             layers().trim();
         }
-        return images.register(name, stored.of(reference.toString(), image.digest()));
+        boolean altered = boot != null && !job.caller().isAdministrator();
+        return images.register(name, stored.of(reference.toString(), image.digest(), altered));
     }
 
     static Map<String, Login> logins(Map<String, Images.Login> given) {
