@@ -175,7 +175,7 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
                         CliException.class, () -> client(user.cli()).ask(Vms.TTL, new Vms.Ttl(1), "db"))
                 .getMessage();
         assertTrue(refusal.contains("belongs to deployment shop"), refusal);
-        user.type(RUN + "never --ttl 0s " + JvmCluster.LINUX).refused(2, "at least one second");
+        user.type(RUN + "never --ttl 0s " + JvmCluster.LINUX).refused(125, "at least one second");
 
         assertNull(ann.ask(Vms.TTL, new Vms.Ttl(0), "ann-b").expires());
         ann.ask(Vms.TTL, new Vms.Ttl(1), "ann-a");

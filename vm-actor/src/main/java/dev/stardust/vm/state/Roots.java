@@ -67,6 +67,7 @@ public final class Roots {
             Kind.SCHEDULES,
             Kind.SNAPSHOT_SCHEDULES,
             Kind.CLONES,
+            Kind.EXPIRIES,
             Kind.SECRETS,
             Kind.TOKENS,
             Kind.JOIN_TOKENS,
