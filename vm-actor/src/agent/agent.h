@@ -120,6 +120,7 @@ enum {
     OP_BOOT,
     OP_WAL_REFUSAL,
     OP_LIMIT_MEMORY = 40,
+    OP_PREPARE_WORKLOAD,
 };
 
 /* A stream that the host has opened. Its number is unrelated to its index in the table. */

@@ -290,6 +290,9 @@ void call(const struct frame *frame) {
         workload_start(frame);
         deferred_start();
         break;
+    case OP_PREPARE_WORKLOAD:
+        workload_prepare(frame);
+        break;
     case OP_WORKLOAD_STATUS:
         workload_status(frame);
         break;

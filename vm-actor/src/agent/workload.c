@@ -39,6 +39,7 @@ static bool out_of_memory;
 static bool powers_off; /* the command was killed by a reboot or a power-off, which is no exit to report */
 static bool drained; /* all of its output is in the ring */
 static bool delivered; /* and in the log */
+static bool awaits_clients; /* they are about to attach, and must find the first byte in the ring */
 static uint64_t log_at; /* offset of the next output byte for the log */
 
 static void nothing(void *context, short events) {
@@ -58,6 +59,26 @@ static void add_exit(struct fields *fields) {
     }
 }
 
+static bool create_files(const struct frame *frame, const struct user *user) {
+    char *folder = text_field(frame, T_FOLDER);
+    if (folder != NULL) {
+        folders_make(folder); /* If this fails, the start reports why. */
+    }
+    free(folder);
+    const char *wrong = secrets_write(frame, user);
+    if (wrong != NULL) {
+        fail(frame->stream, errno, "%s", wrong);
+    }
+    return wrong == NULL;
+}
+
+void workload_prepare(const struct frame *frame) {
+    /* The command's user may not exist before /etc/passwd is copied in. The start writes the secrets again, for that user. */
+    if (create_files(frame, &(struct user){0})) {
+        send_frame(F_DONE, frame->stream, NULL, 0);
+    }
+}
+
 void workload_start(const struct frame *frame) {
     if (state != NONE) {
         fail(frame->stream, EBUSY, "the main command has already been started since the guest booted");
@@ -68,14 +89,9 @@ void workload_start(const struct frame *frame) {
     struct plan plan;
     if (plan_read(frame, &plan)) {
         plan.is_main = true;
-        if (plan.folder != NULL) {
-            folders_make(plan.folder); /* If this fails, the start reports why. */
-        }
-        const char *wrong = secrets_write(frame, &plan.user);
-        if (wrong != NULL) {
-            fail(frame->stream, errno, "%s", wrong);
-        } else if (process_start(&plan, frame->stream, &process)) {
+        if (create_files(frame, &plan.user) && process_start(&plan, frame->stream, &process)) {
             state = RUNNING;
+            awaits_clients = number_field(frame, T_WAITS, 0) != 0;
             output_announce(true);
             struct fields fields;
             fields_begin(&fields);
@@ -88,6 +104,7 @@ void workload_start(const struct frame *frame) {
 
 void workload_status(const struct frame *frame) {
     static const char *const names[] = {"none", "running", "exited"};
+    awaits_clients = false;
     struct fields fields;
     fields_begin(&fields);
     add_text(&fields, T_NAME, names[state]);
@@ -173,7 +190,7 @@ static bool pour(void) {
 
 /* Returns how many more bytes the ring can take without overwriting undelivered output. */
 static size_t room(void) {
-    uint64_t oldest = log_at;
+    uint64_t oldest = awaits_clients ? 0 : log_at;
     for (size_t i = 0; i < MAX_STREAMS; i++) {
         struct attach *attach = attach_at(i);
         if (attach != NULL && attach->at < oldest) {

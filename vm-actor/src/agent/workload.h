@@ -7,6 +7,8 @@
 /* Handle operations 8 and 9, which start the main command and report its state. */
 void workload_start(const struct frame *frame);
 void workload_status(const struct frame *frame);
+/* Creates the files that a start would create, for a guest whose command is held. */
+void workload_prepare(const struct frame *frame);
 
 void attach_open(const struct frame *frame);
 void attach_input(struct stream *stream, const uint8_t *bytes, size_t length);

@@ -106,6 +106,12 @@ class ContainersTest {
     }
 
     @Test
+    void heldCommandRunsOnlyAfterItsRelease(@TempDir Path directory) throws Throwable {
+        new HeldStartChecks(user.nodes().client(user.at()), user.cli(), "image: box, runtime: container")
+                .run(directory, () -> {});
+    }
+
+    @Test
     void containerIsIsolatedAndHasItsPortAndVolume() throws Exception {
         user.out(RUN + "-d --name site -m 64MiB --read-only -p 8080:80 -v kept:/data box busybox httpd -f -h /etc");
         awaitPage(user.at().address());

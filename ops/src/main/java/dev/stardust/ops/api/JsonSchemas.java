@@ -33,6 +33,7 @@ final class JsonSchemas {
         fields.set("host", type("string").put("description", "the host to run the VM on"));
         fields.set("remove", type("boolean").put("description", "whether to remove the VM when it exits"));
         fields.set("ttlS", type("integer").put("description", "the seconds after which the VM is removed"));
+        fields.set("hold", type("boolean").put("description", "whether the main command waits for a release"));
         fields.set(
                 "disconnected",
                 type("boolean")

@@ -43,7 +43,9 @@ public record DeployOptions(
         /** Existing jobs do not run, because an earlier migration may fail on the data of a later one. */
         ROLLBACK,
         /** Only the entries in {@code scaled} change. The other VMs are neither changed nor started. */
-        ONLY
+        ONLY,
+        /** The request creates one standalone VM, whose main command waits for a release. */
+        HELD
     }
 
     /** In {@code freshDisks}, stands for every VM that the deploy reaches, apart from file servers. */
@@ -70,6 +72,12 @@ public record DeployOptions(
     /** Returns the options that create standalone VMs with a time to live, which may be null. */
     public static DeployOptions expiring(Integer ttlS) {
         return new DeployOptions(false, Set.of(), false, null, null, null, Set.of(), List.of(), Set.of(), null, ttlS);
+    }
+
+    /** Returns a copy for {@link Purpose#HELD}. */
+    public DeployOptions held() {
+        return new DeployOptions(
+                prune, freshDisks, back, update, revision, plan, scaled, resizes, live, Purpose.HELD, ttlS);
     }
 
     /** Options without a revision or a rolling update. */

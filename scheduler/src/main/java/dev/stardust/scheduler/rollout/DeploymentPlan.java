@@ -343,6 +343,7 @@ public final class DeploymentPlan {
                         : entry,
                 steps,
                 stored,
+                options.purpose() == DeployOptions.Purpose.HELD,
                 clusterState);
     }
 

@@ -63,6 +63,9 @@ public final class Rollout {
     private final List<Step> steps;
     private final boolean stored;
 
+    /** Whether the commands of new VMs wait for a release. Such a rollout is never stored. */
+    private final boolean held;
+
     /** Whether any VM has a rolling update. */
     private final boolean rolling;
 
@@ -79,7 +82,13 @@ public final class Rollout {
     private final Set<String> kept = ConcurrentHashMap.newKeySet();
 
     /** @param storable false for a single VM */
-    Rollout(String deployment, RolloutEntry entry, List<Step> steps, boolean storable, ClusterState state) {
+    Rollout(
+            String deployment,
+            RolloutEntry entry,
+            List<Step> steps,
+            boolean storable,
+            boolean held,
+            ClusterState state) {
         long bytes = steps.stream()
                 .mapToLong(step -> Kind.VMS.write(step.entry()).length() + STEP_BYTES)
                 .sum();
@@ -94,6 +103,7 @@ public final class Rollout {
         this.stored = storable && (batched || !large);
         this.rolling = updates().rollsAny(steps);
         this.found = null;
+        this.held = held;
         this.positions = batched
                 ? IntStream.range(0, steps.size())
                         .boxed()
@@ -114,6 +124,7 @@ public final class Rollout {
         this.stored = true;
         this.rolling = updates().rollsAny(steps);
         this.found = found;
+        this.held = false;
         this.positions = positions;
     }
 
@@ -160,6 +171,10 @@ public final class Rollout {
                         ? null
                         : listed.stream()
                                 .collect(Collectors.toMap(each -> each.change().vm(), LargeRollout.Listed::position)));
+    }
+
+    boolean isHeld() {
+        return held;
     }
 
     String deployment() {

@@ -477,7 +477,12 @@ final class RolloutRequests {
                         step,
                         clusterState,
                         told -> new HostActor.StartVm(
-                                step.vm(), entry.spec(), step.place().epoch(), told))
+                                step.vm(),
+                                entry.spec(),
+                                step.place().epoch(),
+                                null,
+                                told,
+                                rollout.isHeld() ? true : null))
                 .exceptionally(failure -> HostClient.failed(step.vm(), failure));
     }
 

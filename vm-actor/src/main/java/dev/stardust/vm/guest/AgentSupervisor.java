@@ -54,6 +54,8 @@ final class AgentSupervisor {
         /** Mount the volumes and apply the guest settings. This step is idempotent. */
         PREPARE,
         ASK_WORKLOAD,
+        /** Create the files of a main command that is held. */
+        PREPARE_WORKLOAD,
         START_WORKLOAD,
         /** Attach to the running main command to learn when it exits. */
         FOLLOW,
@@ -106,6 +108,12 @@ final class AgentSupervisor {
     /** Whether the guest had no main command yet when this supervisor asked. */
     private boolean launchedCommand;
 
+    /** Whether the main command must wait for {@link #release}. */
+    private boolean held;
+
+    /** Whether only the hold keeps the main command from starting. */
+    private boolean awaitsRelease;
+
     private int failures;
     private String health;
     private boolean exitReported;
@@ -153,6 +161,32 @@ final class AgentSupervisor {
     /** Whether the main command is about to be started. */
     boolean awaitsCommand() {
         return command && !started && !exitReported;
+    }
+
+    /** Like {@link #begin}, but the main command waits for {@link #release}. */
+    List<Step> beginHeld() {
+        held = true;
+        return begin();
+    }
+
+    boolean isHeld() {
+        return held;
+    }
+
+    /** Whether the guest is set up, and its main command is held. */
+    boolean awaitsRelease() {
+        return awaitsRelease;
+    }
+
+    List<Step> workloadPrepared() {
+        awaitsRelease = held;
+        return held ? steps() : steps(Do.START_WORKLOAD);
+    }
+
+    /** Lets the main command start. A repeated call has no effect. */
+    List<Step> release() {
+        held = false;
+        return awaitsRelease ? workloadPrepared() : steps();
     }
 
     /** Returns the status that was reported last. */
@@ -270,6 +304,7 @@ final class AgentSupervisor {
     }
 
     List<Step> lost(long nowMs) {
+        awaitsRelease = false;
         pingAtMs = NEVER;
         pingUntilMs = NEVER;
         if (checkUntilMs != NEVER) {
@@ -284,7 +319,7 @@ final class AgentSupervisor {
         return switch (status.state()) {
             case NONE -> {
                 launchedCommand = true;
-                yield steps(Do.START_WORKLOAD);
+                yield steps(held ? Do.PREPARE_WORKLOAD : Do.START_WORKLOAD);
             }
             case RUNNING -> workloadRuns(nowMs);
             case EXITED -> exited(status.exit());

@@ -27,6 +27,10 @@ final class AgentWaiters {
         });
     }
 
+    boolean awaitWorkload(String vm) {
+        return waiters.getOrDefault(vm, List.of()).stream().anyMatch(Waiter::workload);
+    }
+
     void fail(String vm, boolean workload, IOException why) {
         take(vm, workload).forEach(waiter -> waiter.completeExceptionally(why));
     }

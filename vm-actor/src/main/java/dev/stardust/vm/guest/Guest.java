@@ -30,6 +30,7 @@ final class Guest {
     GuestAgent agent;
     long connection;
     boolean workloadKnown;
+    private boolean awaitsClients;
     CommandException notStarted;
     Execution check;
     long wakeAtMs = Long.MAX_VALUE;
@@ -86,20 +87,49 @@ final class Guest {
         }
     }
 
-    CompletionStage<Void> startWorkload(GuestSecrets secrets) {
+    void stopCheck() {
+        if (check != null) {
+            Execution stuck = check;
+            check = null;
+            stuck.kill();
+        }
+    }
+
+    private GuestCommand command() {
         Workload workload = spec.workload();
-        GuestAgent current = agent;
-        GuestCommand command = new GuestCommand(
+        return new GuestCommand(
                 workload.command(),
                 workload.variables(),
                 workload.folder(),
                 workload.user(),
                 workload.terminal() ? TERMINAL : null,
                 workload.input());
+    }
+
+    CompletionStage<Void> prepareWorkload(GuestSecrets secrets) {
+        GuestAgent current = agent;
+        GuestCommand command = command();
+        return secrets.files(spec.workload()).thenCompose(files -> current.prepareWorkload(command, files));
+    }
+
+    /** Lets the agent overwrite the command's first output. The requests of the waiting clients must have been sent. */
+    void clientsAttached() {
+        if (awaitsClients) {
+            awaitsClients = false;
+            var unused = agent.workloadStatus();
+        }
+    }
+
+    /** @param hasClients whether clients wait to attach, which must not miss any output */
+    CompletionStage<Void> startWorkload(GuestSecrets secrets, boolean hasClients) {
+        Workload workload = spec.workload();
+        GuestAgent current = agent;
+        GuestCommand command = command();
+        awaitsClients = hasClients;
         String program = command.arguments().get(0);
         return secrets.files(workload)
                 .thenCompose(files -> secrets.revealed(command, workload)
-                        .thenCompose(revealed -> current.startWorkload(revealed, files)
+                        .thenCompose(revealed -> current.startWorkload(revealed, files, hasClients)
                                 // The agent's message quotes the program, which may be a secret.
                                 .exceptionallyCompose(failure -> CompletableFuture.failedStage(
                                         Causes.of(failure) instanceof AgentException e

@@ -155,13 +155,17 @@ public final class GuestAgents {
      * Starts to manage the agent of a running VM. A repeated call updates its spec and reports its status again.
      *
      * @param network the interfaces that the host created for the VM
+     * @param held whether its main command must wait for a later call without this flag
      */
-    public void vmRunning(String vm, ResolvedSpec spec, GuestAddresses network) {
+    public void vmRunning(String vm, ResolvedSpec spec, GuestAddresses network, boolean held) {
         loop.execute(() -> {
             Guest known = guests.get(vm);
             if (known != null) {
                 known.update(spec, network);
                 listener.statusChanged(vm, known.supervisor.view());
+                if (!held && known.supervisor.isHeld()) {
+                    perform(known, known.supervisor.release());
+                }
                 return;
             }
             if (StartSource.of(spec) instanceof StartSource.Restore source && !source.isCachedBoot()) {
@@ -169,7 +173,7 @@ public final class GuestAgents {
             }
             Guest guest = new Guest(vm, spec, network);
             guests.put(vm, guest);
-            perform(guest, guest.supervisor.begin());
+            perform(guest, held ? guest.supervisor.beginHeld() : guest.supervisor.begin());
         });
     }
 
@@ -359,8 +363,13 @@ public final class GuestAgents {
                         (status, failure) -> failure == null
                                 ? guest.supervisor.workloadStatus(status, now())
                                 : protocolError(guest, failure));
-            case START_WORKLOAD ->
-                then(guest, guest.startWorkload(secrets), (done, failure) -> started(guest, failure));
+            case PREPARE_WORKLOAD ->
+                then(
+                        guest,
+                        guest.prepareWorkload(secrets),
+                        (done, failure) ->
+                                failure == null ? guest.supervisor.workloadPrepared() : notStarted(guest, failure));
+            case START_WORKLOAD -> start(guest);
             case FOLLOW -> follow(guest);
             case PING ->
                 then(
@@ -368,7 +377,7 @@ public final class GuestAgents {
                         guest.agent.ping(),
                         (done, failure) -> failure == null ? guest.supervisor.pong(now()) : List.of());
             case CHECK_HEALTH -> check(guest);
-            case STOP_CHECK -> stopCheck(guest);
+            case STOP_CHECK -> guest.stopCheck();
         }
     }
 
@@ -450,26 +459,27 @@ public final class GuestAgents {
         then(
                 guest,
                 guest.agent.ping(),
-                (done, lost) ->
-                        lost == null ? guest.supervisor.notPrepared(Causes.text(failure), errno(failure)) : List.of());
+                (done, lost) -> lost == null
+                        ? guest.supervisor.notPrepared(Causes.text(failure), AgentException.errnoOf(failure))
+                        : List.of());
         return List.of();
     }
 
-    private static int errno(Throwable failure) {
-        return Causes.of(failure) instanceof AgentException e ? e.errno() : 0;
+    private void start(Guest guest) {
+        then(
+                guest,
+                guest.startWorkload(secrets, waiters.awaitWorkload(guest.vm)),
+                (done, failure) -> failure == null ? guest.supervisor.workloadRuns(now()) : notStarted(guest, failure));
     }
 
-    private List<AgentSupervisor.Step> started(Guest guest, Throwable failure) {
-        if (failure == null) {
-            return guest.supervisor.workloadRuns(now());
-        }
-        int errno = errno(failure);
+    private List<AgentSupervisor.Step> notStarted(Guest guest, Throwable failure) {
         // If the connection was lost, the next connection asks whether the command has started.
         then(
                 guest,
                 guest.agent.ping(),
                 (done, lost) -> lost == null
-                        ? guest.supervisor.workloadNotStarted(Causes.text(failure), errno, now())
+                        ? guest.supervisor.workloadNotStarted(
+                                Causes.text(failure), AgentException.errnoOf(failure), now())
                         : List.of());
         return List.of();
     }
@@ -483,6 +493,7 @@ public final class GuestAgents {
                 return protocolError(guest, failure);
             }
             drain.attach(execution);
+            guest.clientsAttached();
             // A lost connection is reported separately.
             then(guest, execution.exit(), (status, lost) -> lost == null ? guest.supervisor.exited(status) : List.of());
             return List.of();
@@ -513,14 +524,6 @@ public final class GuestAgents {
                 });
     }
 
-    private static void stopCheck(Guest guest) {
-        if (guest.check != null) {
-            Execution stuck = guest.check;
-            guest.check = null;
-            stuck.kill();
-        }
-    }
-
     private void ended(Guest guest, AgentSupervisor.Exit end) {
         LOG.info("VM {}: {}", guest.vm, end.reason());
         if (end.errno() == 0 && guest.supervisor.isUp()) {
@@ -547,7 +550,7 @@ public final class GuestAgents {
         if (guest.supervisor.isUp() && guest.postponed == null) {
             booting.remove(guest.vm);
             // An earlier command could not join the main command's namespaces.
-            if (!guest.supervisor.awaitsCommand()) {
+            if (!guest.supervisor.awaitsCommand() || guest.supervisor.awaitsRelease()) {
                 waiters.take(guest.vm, false).forEach(waiter -> waiter.complete(guest.agent));
             }
             if (guest.workloadKnown) {

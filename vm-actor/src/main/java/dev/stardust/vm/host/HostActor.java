@@ -1,5 +1,6 @@
 package dev.stardust.vm.host;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.cluster.protocol.ClusterMessage;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.spec.SnapshotOptions;
@@ -28,9 +29,20 @@ public abstract class HostActor extends AbstractBehavior<HostActor.Command> {
     /** A message to the host actor. */
     public interface Command {}
 
-    /** Adds a new VM that the cluster state places on this host, and starts it unless it has a {@code stopped} cause. */
-    public record StartVm(String vm, ResolvedSpec spec, long epoch, StopCause stopped, ActorRef<VmReply> replyTo)
+    /** Adds a new VM that the cluster state places on this host, and starts it unless it has a {@code stopped} cause. {@code held} is true for {@link Verb#START_HELD}, otherwise null. */
+    public record StartVm(
+            String vm,
+            ResolvedSpec spec,
+            long epoch,
+            StopCause stopped,
+            ActorRef<VmReply> replyTo,
+            @JsonInclude(JsonInclude.Include.NON_NULL) Boolean held)
             implements Command, ClusterMessage {
+        /** Creates a request that does not hold the main command. */
+        public StartVm(String vm, ResolvedSpec spec, long epoch, StopCause stopped, ActorRef<VmReply> replyTo) {
+            this(vm, spec, epoch, stopped, replyTo, null);
+        }
+
         /** Creates a request that starts the VM. */
         public StartVm(String vm, ResolvedSpec spec, long epoch, ActorRef<VmReply> replyTo) {
             this(vm, spec, epoch, null, replyTo);
@@ -70,7 +82,11 @@ public abstract class HostActor extends AbstractBehavior<HostActor.Command> {
         PAUSE,
         UNPAUSE,
         SLEEP,
-        WAKE
+        WAKE,
+        /** Starts the VM, but not its main command. */
+        START_HELD,
+        /** Starts a main command that is held. The reply follows when the command has started. */
+        RELEASE
     }
 
     /**

@@ -31,8 +31,13 @@ public sealed interface VmEvent {
     /** The machine has stopped as requested. */
     record Stopped() implements VmEvent {}
 
-    /** A start was requested, by a user or ({@code byItself}) automatically. */
-    record StartRequested(boolean byItself) implements VmEvent {
+    /** A start was requested, by a user or ({@code byItself}) automatically. With {@code held}, the main command waits for a release. */
+    record StartRequested(boolean byItself, boolean held) implements VmEvent {
+        /** Creates a request that runs the main command. */
+        public StartRequested(boolean byItself) {
+            this(byItself, false);
+        }
+
         /** Creates a user's request. */
         public StartRequested() {
             this(false);

@@ -24,6 +24,7 @@ import java.util.Objects;
  * @param stopCause who or what stopped the VM since its last start; null if nothing did, or in a record of an older
  *     version
  * @param reasonCode the code of {@code reason}
+ * @param hold null unless the last start was held and has not been released
  */
 public record VmRecord(
         String name,
@@ -37,7 +38,8 @@ public record VmRecord(
         String stoppedIn,
         int restarts,
         StopCause stopCause,
-        ReasonCode reasonCode) {
+        ReasonCode reasonCode,
+        @JsonInclude(JsonInclude.Include.NON_NULL) CommandHold hold) {
     static final String KIND = "stardust-vm";
     static final int VERSION = 1;
 
@@ -78,7 +80,7 @@ public record VmRecord(
             String startedAttempt,
             Arrival arrival,
             Integer exitCode) {
-        this(name, spec, epoch, state, reason, startedAttempt, arrival, exitCode, null, 0, null, null);
+        this(name, spec, epoch, state, reason, startedAttempt, arrival, exitCode, null, 0, null, null, null);
     }
 
     /** Creates the record of a VM that did not arrive by migration. */
@@ -114,7 +116,8 @@ public record VmRecord(
                         stoppedIn,
                         restarts,
                         stopCause,
-                        reasonCode);
+                        reasonCode,
+                        hold);
     }
 
     /** Returns a copy with another state, and a reason on which no decision depends. */
@@ -140,7 +143,8 @@ public record VmRecord(
                 stoppedIn,
                 restarts,
                 stopCause,
-                newCode);
+                newCode,
+                hold);
     }
 
     public VmRecord withSpec(ResolvedSpec newSpec) {
@@ -156,7 +160,8 @@ public record VmRecord(
                 stoppedIn,
                 restarts,
                 stopCause,
-                reasonCode);
+                reasonCode,
+                hold);
     }
 
     /** Returns a copy with the main command's exit code, which may be null. */
@@ -173,7 +178,8 @@ public record VmRecord(
                 stoppedIn,
                 restarts,
                 stopCause,
-                reasonCode);
+                reasonCode,
+                hold);
     }
 
     /** Returns a copy with another {@code stoppedIn} and restart count. */
@@ -190,7 +196,8 @@ public record VmRecord(
                 newStoppedIn,
                 newRestarts,
                 stopCause,
-                reasonCode);
+                reasonCode,
+                hold);
     }
 
     /** Returns a copy with another stop cause, or with none if {@code cause} is null. */
@@ -207,7 +214,31 @@ public record VmRecord(
                 stoppedIn,
                 restarts,
                 cause,
-                reasonCode);
+                reasonCode,
+                hold);
+    }
+
+    /** Returns a copy with another hold, or with none if {@code other} is null. */
+    public VmRecord withHold(CommandHold other) {
+        return new VmRecord(
+                name,
+                spec,
+                epoch,
+                state,
+                reason,
+                startedAttempt,
+                arrival,
+                exitCode,
+                stoppedIn,
+                restarts,
+                stopCause,
+                reasonCode,
+                other);
+    }
+
+    /** Returns the record of a VM that is down. If it was stopped while held, its command has not run since its last exit. */
+    public VmRecord withExitCodeBeforeHold() {
+        return hold == null || stoppedIn == null || exitCode != null ? this : withExitCode(hold.earlierExitCode());
     }
 
     /** Returns whether the VM's stop cause is of this kind. */
@@ -236,7 +267,8 @@ public record VmRecord(
                 stoppedIn == null ? null : BootId.current(),
                 restarts,
                 stopCause,
-                reasonCode);
+                reasonCode,
+                hold);
     }
 
     /** Returns a copy with another epoch. */
@@ -253,7 +285,8 @@ public record VmRecord(
                 stoppedIn,
                 restarts,
                 stopCause,
-                reasonCode);
+                reasonCode,
+                hold);
     }
 
     /** Returns the record of this VM after a migration attempt has started its guest on this host. */
@@ -272,7 +305,8 @@ public record VmRecord(
                 stoppedIn,
                 restarts,
                 stopCause,
-                paused ? before.reasonCode() : ReasonCode.OTHER);
+                paused ? before.reasonCode() : ReasonCode.OTHER,
+                hold);
     }
 
     /** Whether a migration has created this record, and has not started the guest. The disks may be incomplete. */

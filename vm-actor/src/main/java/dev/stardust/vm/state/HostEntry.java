@@ -69,6 +69,9 @@ public record HostEntry(
     /** Adds the time to live of VMs and snapshots. */
     public static final int EXPIRY_LEVEL = SAFE_DEFAULTS_LEVEL;
 
+    /** Adds starts whose main command waits for a release. */
+    public static final int HELD_START_LEVEL = SAFE_DEFAULTS_LEVEL;
+
     /** The feature level of this version. */
     public static final int LEVEL = SAFE_DEFAULTS_LEVEL;
 

@@ -65,6 +65,32 @@ class AgentSupervisorTest {
     }
 
     @Test
+    void heldCommandStartsOnceAfterItsRelease() {
+        AgentSupervisor policies = new AgentSupervisor(false, false, true, null);
+        policies.beginHeld();
+        for (int connection = 0; connection < 2; connection++) {
+            policies.lost(nowMs);
+            assertFalse(policies.awaitsRelease());
+            connect(policies, nowMs);
+            assertEquals(List.of(Do.PREPARE_WORKLOAD), policies.workloadStatus(status(State.NONE, 0), nowMs));
+            assertEquals(List.of(), policies.workloadPrepared());
+            assertTrue(policies.awaitsRelease());
+        }
+        assertEquals(List.of(Do.START_WORKLOAD), policies.release());
+        assertEquals(List.of(), policies.release());
+    }
+
+    @Test
+    void releaseDuringTheSetupStartsTheCommandAfterIt() {
+        AgentSupervisor policies = new AgentSupervisor(false, false, true, null);
+        policies.beginHeld();
+        connect(policies, nowMs);
+        policies.workloadStatus(status(State.NONE, 0), nowMs);
+        assertEquals(List.of(), policies.release());
+        assertEquals(List.of(Do.START_WORKLOAD), policies.workloadPrepared());
+    }
+
+    @Test
     void mountsVolumesFirstOnEveryConnection() {
         AgentSupervisor policies = new AgentSupervisor(false, true, true, null);
         policies.begin();

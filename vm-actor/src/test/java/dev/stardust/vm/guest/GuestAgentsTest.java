@@ -119,7 +119,8 @@ public class GuestAgentsTest {
     @Test
     void startsCommandWithSecretsAndReportsExit() throws Exception {
         Path secret = Files.writeString(data.resolve("key"), "hidden");
-        guests.agents().vmRunning("web", spec(workload(Map.of("key", secret.toString()), null)), GuestAddresses.NONE);
+        guests.agents()
+                .vmRunning("web", spec(workload(Map.of("key", secret.toString()), null)), GuestAddresses.NONE, false);
         Thread.sleep(300); // The guest boots.
         try (FakeAgent agent = new FakeAgent(directory.resolve(AgentConnector.PORT))) {
             assertEquals(new GuestView(true, ""), next(views));
@@ -137,7 +138,7 @@ public class GuestAgentsTest {
     @Test
     void reconnectsWithoutStartingCommandTwice() throws Exception {
         try (FakeAgent agent = new FakeAgent(directory.resolve(AgentConnector.PORT))) {
-            guests.agents().vmRunning("web", spec(workload(Map.of(), null)), GuestAddresses.NONE);
+            guests.agents().vmRunning("web", spec(workload(Map.of(), null)), GuestAddresses.NONE, false);
             assertEquals(new GuestView(true, ""), next(views));
             eventually("it is followed", () -> agent.asked().contains("attach"));
             agent.hangUp();
@@ -165,7 +166,7 @@ public class GuestAgentsTest {
     void aShutdownWaitsForTheAgentOnlyIfTheGuestHasBooted() throws Exception {
         ResolvedSpec spec = spec(workload(Map.of(), null));
         guests.agents().vmStarting("web");
-        guests.agents().vmRunning("web", spec, GuestAddresses.NONE);
+        guests.agents().vmRunning("web", spec, GuestAddresses.NONE, false);
         Future<Void> refused = guests.agents().shutDown("web", null).toCompletableFuture();
         assertEquals(
                 "no guest agent responds in VM web",
@@ -174,7 +175,7 @@ public class GuestAgentsTest {
                         .getMessage());
         guests.agents().vmStopped("web", "it has migrated");
 
-        guests.agents().vmRunning("web", spec, GuestAddresses.NONE);
+        guests.agents().vmRunning("web", spec, GuestAddresses.NONE, false);
         Future<Void> asked = guests.agents().shutDown("web", null).toCompletableFuture();
         try (FakeAgent agent = new FakeAgent(directory.resolve(AgentConnector.PORT))) {
             asked.get(LIMIT_S, TimeUnit.SECONDS);
@@ -187,7 +188,7 @@ public class GuestAgentsTest {
         ObjectNode stored = JsonMappers.STRICT.valueToTree(spec(workload(Map.of(), null)));
         stored.put("base", "s").put("memory", "aa").put("state", "bb").put("itself", true);
         guests.agents().vmStarting("web");
-        guests.agents().vmRunning("web", Json.read(stored.toString(), ResolvedSpec.class), GuestAddresses.NONE);
+        guests.agents().vmRunning("web", Json.read(stored.toString(), ResolvedSpec.class), GuestAddresses.NONE, false);
         Future<Void> asked = guests.agents().shutDown("web", null).toCompletableFuture();
         try (FakeAgent agent = new FakeAgent(directory.resolve(AgentConnector.PORT))) {
             asked.get(LIMIT_S, TimeUnit.SECONDS);
@@ -200,7 +201,7 @@ public class GuestAgentsTest {
         try (FakeAgent agent = new FakeAgent(directory.resolve(AgentConnector.PORT))) {
             agent.refuse(2);
             var waiting = guests.agents().agent("web", true, 20_000).toCompletableFuture();
-            guests.agents().vmRunning("web", spec(workload(Map.of(), null)), GuestAddresses.NONE);
+            guests.agents().vmRunning("web", spec(workload(Map.of(), null)), GuestAddresses.NONE, false);
             assertEquals("127 refused", next(ends));
             ExecutionException told =
                     assertThrows(ExecutionException.class, () -> waiting.get(LIMIT_S, TimeUnit.SECONDS));
@@ -211,7 +212,8 @@ public class GuestAgentsTest {
     @Test
     void missingSecretStopsVm() throws Exception {
         try (FakeAgent agent = new FakeAgent(directory.resolve(AgentConnector.PORT))) {
-            guests.agents().vmRunning("web", spec(workload(Map.of("key", "/no/such/file"), null)), GuestAddresses.NONE);
+            guests.agents()
+                    .vmRunning("web", spec(workload(Map.of("key", "/no/such/file"), null)), GuestAddresses.NONE, false);
             String end = next(ends);
             assertTrue(end.startsWith("125 cannot start the command: cannot read secret key (/no/such/file)"), end);
             assertEquals(-1, agent.asked().indexOf("start serve"));
@@ -225,7 +227,8 @@ public class GuestAgentsTest {
                     .vmRunning(
                             "web",
                             spec(workload(Map.of(), new HealthCheck(List.of("check"), 1, 5, 1))),
-                            GuestAddresses.NONE);
+                            GuestAddresses.NONE,
+                            false);
             assertEquals(new GuestView(false, "starting"), next(views));
             assertEquals(new GuestView(true, "starting"), next(views));
             assertEquals(new GuestView(true, "healthy"), next(views));
@@ -256,7 +259,7 @@ public class GuestAgentsTest {
         try (FakeAgent agent = new FakeAgent(agentSide);
                 ServerSocketChannel vsock = ServerSocketChannel.open(StandardProtocolFamily.UNIX)) {
             vsock.bind(UnixDomainSocketAddress.of(socket));
-            guests.agents().vmRunning("web", spec(null), GuestAddresses.NONE);
+            guests.agents().vmRunning("web", spec(null), GuestAddresses.NONE, false);
             // The guest refuses while it boots.
             vsock.accept().close();
             try (SocketChannel host = vsock.accept();
@@ -302,7 +305,7 @@ public class GuestAgentsTest {
 
     @Test
     void reportsMissingAgentAndReasonForStop() throws Exception {
-        guests.agents().vmRunning("web", spec(null), GuestAddresses.NONE);
+        guests.agents().vmRunning("web", spec(null), GuestAddresses.NONE, false);
         ExecutionException none = assertThrows(ExecutionException.class, () -> guests.agents()
                 .agent("web", false, 20_000)
                 .toCompletableFuture()

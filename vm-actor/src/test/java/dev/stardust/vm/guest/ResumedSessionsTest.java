@@ -55,7 +55,7 @@ class ResumedSessionsTest {
         });
         eventually("the agent listens", () -> ListeningSockets.has(socket));
         Workload main = Workload.builder().command(List.of("sleep", "1000")).build();
-        guests.agents().vmRunning("web", GuestAgentsTest.spec(main), GuestAddresses.NONE);
+        guests.agents().vmRunning("web", GuestAgentsTest.spec(main), GuestAddresses.NONE, false);
     }
 
     @AfterEach

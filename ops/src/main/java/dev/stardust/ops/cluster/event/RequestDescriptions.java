@@ -148,6 +148,7 @@ public final class RequestDescriptions {
             Map.entry(Snapshots.RESET, "reset VM %s"),
             Map.entry(Vms.RUN, "run VM %s"),
             Map.entry(Vms.REMOVE, "remove VM %s"),
+            Map.entry(Vms.RELEASE, "release the command of VM %s"),
             Map.entry(Vms.START, "start VM %s"),
             Map.entry(Vms.STOP, "stop VM %s"),
             Map.entry(Vms.GRACEFUL_STOP, "stop VM %s"),

@@ -21,7 +21,8 @@ record VmRoutes(VmService vms) {
                 .on(Vms.GET, call -> vms.get(call.word("vm")))
                 .on(Vms.REMOVE, call -> vms.remove(call.word("vm"), call.is("force")))
                 .on(Vms.DEVICES, call -> vms.devices(call.word("vm")))
-                .on(Vms.START, call -> vms.start(call.word("vm")))
+                .on(Vms.START, call -> call.is(Vms.HOLD) ? vms.startHeld(call.word("vm")) : vms.start(call.word("vm")))
+                .on(Vms.RELEASE, call -> vms.release(call.word("vm")))
                 .on(Vms.STOP, call -> stop(call, HostActor.Verb.STOP, null))
                 .on(
                         Vms.GRACEFUL_STOP,

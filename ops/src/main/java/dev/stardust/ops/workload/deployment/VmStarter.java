@@ -12,6 +12,7 @@ import dev.stardust.ops.api.Job;
 import dev.stardust.ops.api.input.SpecParser;
 import dev.stardust.ops.api.rights.SpecRights;
 import dev.stardust.ops.resource.Deployments.Plan;
+import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.workload.vm.HostReports;
 import dev.stardust.ops.workload.vm.VmService;
 import dev.stardust.scheduler.actor.SchedulerClient;
@@ -21,6 +22,7 @@ import dev.stardust.scheduler.request.DeployOptions;
 import dev.stardust.scheduler.request.VmChange;
 import dev.stardust.scheduler.rollout.Promote;
 import dev.stardust.scheduler.snapshot.SnapshotCoordinator;
+import dev.stardust.vm.host.CommandHold;
 import dev.stardust.vm.host.HostClient;
 import dev.stardust.vm.host.VmView;
 import dev.stardust.vm.spec.DeployOverrides;
@@ -70,7 +72,7 @@ public record VmStarter(
     }
 
     /**
-     * Runs one VM. The request has the fields of an entry of {@code vms}, plus {@code host}, {@code remove}, {@code ttlS} and {@code disconnected}. With {@code service}, it is a {@link OneOffVm}.
+     * Runs one VM. The request has the fields of an entry of {@code vms}, plus {@code host}, {@code remove}, {@code hold}, {@code ttlS} and {@code disconnected}. With {@code service}, it is a {@link OneOffVm}.
      *
      * @param moment an unregistered snapshot to start from, or null
      */
@@ -86,7 +88,8 @@ public record VmStarter(
         vm.remove("remove");
         boolean disconnected = vm.path("disconnected").asBoolean();
         vm.remove("disconnected");
-        DeployOptions options = DeployOptions.expiring(ttlS(vm.remove("ttlS")));
+        DeployOptions expiring = DeployOptions.expiring(ttlS(vm.remove("ttlS")));
+        DeployOptions options = isHeld(vm.remove(Vms.HOLD)) ? expiring.held() : expiring;
         if (vm.has("service")) {
             return runService(vm, host, passes, options, job);
         }
@@ -107,6 +110,13 @@ public record VmStarter(
                     });
             return run(vm, host, passes, options, moment, job);
         });
+    }
+
+    private static boolean isHeld(JsonNode field) {
+        if (field != null && !field.isNull() && !field.isBoolean()) {
+            throw new ClusterException(ErrorCode.USAGE, "'hold' must be true or false");
+        }
+        return field != null && field.booleanValue();
     }
 
     private Integer ttlS(JsonNode field) {
@@ -203,6 +213,12 @@ public record VmStarter(
     }
 
     CompletionStage<Plan> submit(String deployment, Resolved wanted, DeployOptions options, Consumer<Plan> listener) {
+        if (options.purpose() == DeployOptions.Purpose.HELD) {
+            wanted.clusterState().requireLevel(HostEntry.HELD_START_LEVEL);
+            wanted.vms()
+                    .forEach(vm -> CommandHold.requirePossible(
+                            vm.spec(), vm.at() != null || vm.spec().base() != null));
+        }
         for (VmEntry vm : options.back() ? List.<VmEntry>of() : wanted.vms()) {
             SecretReferences.firstMissing(wanted.clusterState(), vm.spec()).ifPresent(use -> {
                 throw new ClusterException(

@@ -58,7 +58,16 @@ public record GuestCommands(GuestSessions sessions) {
                         ErrorCode.USAGE,
                         "invalid signal '" + text + "': use a name such as TERM or a number such as 15"));
         String session = UUID.randomUUID().toString();
-        return begin(vm, new Order(session, null, null, null, null, 0, 0, false, false))
+        return sessions.isHeld(vm, session)
+                .thenCompose(held -> {
+                    if (held) {
+                        throw new ClusterException(
+                                ErrorCode.CONFLICT,
+                                "cannot send the signal: the main command of VM " + vm
+                                        + " is held. Release or stop the VM");
+                    }
+                    return begin(vm, new Order(session, null, null, null, null, 0, 0, false, false));
+                })
                 .thenCompose(begun -> begun.ended() ? CompletableFuture.completedFuture(begun) : started(vm, session))
                 .thenCompose(running -> {
                     if (running.ended()) {

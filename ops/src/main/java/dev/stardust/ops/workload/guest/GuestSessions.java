@@ -73,6 +73,15 @@ public final class GuestSessions {
                 }));
     }
 
+    /** Returns whether the main command of the session's VM waits for a release. */
+    CompletionStage<Boolean> isHeld(String vm, String id) {
+        HostClient hostClient = this.hostClient.get();
+        return hostOf(stateCache.get(), vm, id)
+                .thenCompose(host -> hostClient.find(host, vm))
+                .thenApply(
+                        view -> view.filter(seen -> seen.guest().held() != null).isPresent());
+    }
+
     private CompletionStage<String> hostOf(StateCache stateCache, String vm, String id) {
         String known;
         synchronized (hosts) {

@@ -26,6 +26,7 @@ import dev.stardust.vm.host.lifecycle.ShutDownGuest;
 import dev.stardust.vm.host.service.GracefulStop;
 import dev.stardust.vm.state.ArrivalEntry;
 import dev.stardust.vm.state.ClusterState;
+import dev.stardust.vm.state.HostEntry;
 import dev.stardust.vm.state.Kind;
 import dev.stardust.vm.state.ReadOnlyCopy;
 import dev.stardust.vm.state.ResolvedSpec;
@@ -124,8 +125,21 @@ public record VmService(
 
     /** Starts a VM, and fails if it crashes at once. */
     public CompletionStage<Named> start(String vm) {
-        return requestStart(vm).thenCompose(started -> watch().requireNoCrash(vm, BOOT_WAIT, "the start was accepted")
-                .thenApply(up -> started));
+        return requestStart(vm, HostActor.Verb.START)
+                .thenCompose(started -> watch().requireNoCrash(vm, BOOT_WAIT, "the start was accepted")
+                        .thenApply(up -> started));
+    }
+
+    /** Starts a VM, but not its main command. Sessions and {@link #release} wait for the guest, so this request does not. */
+    public CompletionStage<Named> startHeld(String vm) {
+        stateCache.get().now().requireLevel(HostEntry.HELD_START_LEVEL);
+        return requestStart(vm, HostActor.Verb.START_HELD);
+    }
+
+    /** Starts a held command, and fails if it cannot be started. */
+    public CompletionStage<Named> release(String vm) {
+        stateCache.get().now().requireLevel(HostEntry.HELD_START_LEVEL);
+        return act(vm, HostActor.Verb.RELEASE, null, null);
     }
 
     /** Returns the check for VMs that a request has restarted. */
@@ -133,13 +147,13 @@ public record VmService(
         return new VmWatch(stateCache.get(), hostClient.get());
     }
 
-    private CompletionStage<Named> requestStart(String vm) {
+    private CompletionStage<Named> requestStart(String vm, HostActor.Verb verb) {
         return stateCache.get().shown().thenCompose(state -> {
             state.requireNotRelocating(vm);
             state.find(Kind.VMS, vm)
                     .ifPresent(entry -> ReadOnlyCopy.requireMountable(
                             state, entry.spec(), state.placed(vm).host()));
-            return actAndKeepAwake(state, vm, HostActor.Verb.START, null);
+            return actAndKeepAwake(state, vm, verb, null);
         });
     }
 
@@ -249,7 +263,8 @@ public record VmService(
 
     /** Shuts the VM down, then boots it from its disks. The caller checks the outcome with {@link #watch}. */
     public CompletionStage<Named> reboot(String vm) {
-        return act(vm, HostActor.Verb.END, null, StopCause.RECONFIGURATION).thenCompose(stopped -> requestStart(vm));
+        return act(vm, HostActor.Verb.END, null, StopCause.RECONFIGURATION)
+                .thenCompose(stopped -> requestStart(vm, HostActor.Verb.START));
     }
 
     public CompletionStage<Named> remove(String vm, boolean force) {

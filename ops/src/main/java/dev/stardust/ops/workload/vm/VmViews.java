@@ -76,7 +76,7 @@ public final class VmViews {
                 VmSettingsView.of(entry),
                 restartPending ? true : null,
                 entry.spec().linux() != null ? true : null,
-                null,
+                view == null ? null : view.guest().held(),
                 NetworkMember.find(state, vm)
                         .map(joined -> NetworkViews.membership(joined, refused))
                         .orElse(null));

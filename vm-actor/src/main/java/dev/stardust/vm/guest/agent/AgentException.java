@@ -1,5 +1,6 @@
 package dev.stardust.vm.guest.agent;
 
+import dev.stardust.cluster.protocol.Causes;
 import java.io.IOException;
 
 /** Thrown when the guest agent rejects a request or cannot be reached. */
@@ -39,5 +40,10 @@ public final class AgentException extends IOException {
     /** Returns the guest's errno, or 0 if there is none. */
     public int errno() {
         return errno;
+    }
+
+    /** Returns the Linux error number of a failed request, or 0 if it has none. */
+    public static int errnoOf(Throwable failure) {
+        return Causes.of(failure) instanceof AgentException e ? e.errno() : 0;
     }
 }

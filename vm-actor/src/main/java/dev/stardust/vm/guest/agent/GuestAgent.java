@@ -47,6 +47,7 @@ public final class GuestAgent implements AutoCloseable {
     private static final int MOUNT_SHARED = 32;
     private static final int BOOT = 33;
     private static final int LIMIT_MEMORY = 40;
+    private static final int PREPARE_WORKLOAD = 41;
     private static final int WAITS_BEFORE_DISKS = 2;
 
     /** Long enough for the file server to fail over. */
@@ -126,10 +127,26 @@ public final class GuestAgent implements AutoCloseable {
      * @return its pid in the guest
      */
     public CompletionStage<Long> startWorkload(GuestCommand command, Map<String, byte[]> secrets) {
+        return startWorkload(command, secrets, false);
+    }
+
+    /** With {@code awaitsClients}, the agent keeps the first output until the next {@link #workloadStatus}. */
+    public CompletionStage<Long> startWorkload(
+            GuestCommand command, Map<String, byte[]> secrets, boolean awaitsClients) {
+        AgentFields fields = workloadFields(command, secrets);
+        return ask(START_WORKLOAD, awaitsClients ? fields.add(AgentFields.WAITS, 1) : fields)
+                .thenCompose(answer -> parsed(() -> AgentFields.number(answer, AgentFields.PID)));
+    }
+
+    /** Creates the working directory and the secrets of the main command, without starting it. */
+    public CompletionStage<Void> prepareWorkload(GuestCommand command, Map<String, byte[]> secrets) {
+        return done(PREPARE_WORKLOAD, workloadFields(command, secrets));
+    }
+
+    private static AgentFields workloadFields(GuestCommand command, Map<String, byte[]> secrets) {
         AgentFields fields = command.fields();
         secrets.forEach((name, bytes) -> fields.add(AgentFields.NAME, name).add(AgentFields.BYTES, bytes));
-        return ask(START_WORKLOAD, fields)
-                .thenCompose(answer -> parsed(() -> AgentFields.number(answer, AgentFields.PID)));
+        return fields;
     }
 
     /**

@@ -139,8 +139,11 @@ final class GuestRequestHandler {
         ExecRequest order = kept == null || m.order().attachesToMainCommand()
                 ? m.order()
                 : m.order().withEnvironmentOf(kept.record().spec().workload());
-        m.replyTo()
-                .tell(guests.openSession(m.vm(), m.session(), order, order.expected() ? WORKLOAD_MS : agentMs(m.vm())));
+        boolean awaitsStart = order.expected()
+                || (order.attachesToMainCommand()
+                        && kept != null
+                        && kept.record().hold() != null);
+        m.replyTo().tell(guests.openSession(m.vm(), m.session(), order, awaitsStart ? WORKLOAD_MS : agentMs(m.vm())));
     }
 
     private void atGuest(GuestRequest.ExecExchange m) {

@@ -1,5 +1,6 @@
 package dev.stardust.vm.host.actor;
 
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.guest.GuestAddresses;
 import dev.stardust.vm.guest.GuestAgents;
 import dev.stardust.vm.guest.GuestStatus;
@@ -11,6 +12,7 @@ import dev.stardust.vm.host.HostActor;
 import dev.stardust.vm.host.ParkSessions;
 import dev.stardust.vm.host.VmEvent;
 import dev.stardust.vm.host.VmRecord;
+import dev.stardust.vm.host.VmReply;
 import dev.stardust.vm.host.VmState;
 import dev.stardust.vm.host.VmView;
 import dev.stardust.vm.host.lifecycle.ShutDownGuest;
@@ -24,7 +26,10 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.function.BiConsumer;
 import java.util.stream.Stream;
 import org.apache.pekko.actor.typed.ActorRef;
@@ -67,8 +72,13 @@ final class GuestTracker {
 
     private final Set<String> outgoing = new HashSet<>();
 
+    private final Set<String> held = new HashSet<>();
+
+    /** The results of {@link #commandStarted} that are still open. */
+    private final Map<String, CompletableFuture<VmReply>> commandStarts = new HashMap<>();
+
     /** The exits of main commands, kept until the VM starts again. */
-    private final Map<String, VmEvent> commandEnds = new HashMap<>();
+    private final Map<String, VmEvent.CommandEnded> commandEnds = new HashMap<>();
 
     /**
      * Creates the tracker.
@@ -116,7 +126,8 @@ final class GuestTracker {
             }
             vms.accept(seen.vm(), new VmCommand.GuestChanged(seen.view()));
         } else if (news instanceof CommandEnded ended) {
-            VmEvent event = new VmEvent.CommandEnded(ended.reason() + recentSignal(ended.vm()), ended.code());
+            VmEvent.CommandEnded event =
+                    new VmEvent.CommandEnded(ended.reason() + recentSignal(ended.vm()), ended.code());
             commandEnds.put(ended.vm(), event);
             applyOnceDelivered(ended.vm(), event);
         } else if (news instanceof WalRefused refused) {
@@ -126,6 +137,35 @@ final class GuestTracker {
                 vms.accept(seenOff.vm(), new VmCommand.Apply(seenOff.event(), reply -> {}));
             }
         }
+        reportStart(news.vm());
+    }
+
+    /** Completes when the main command of a VM that is not stopped has started, or cannot start any more. */
+    CompletionStage<VmReply> commandStarted(String vm) {
+        CompletableFuture<VmReply> result = commandStarts.computeIfAbsent(vm, name -> new CompletableFuture<>());
+        reportStart(vm);
+        return result;
+    }
+
+    private void reportStart(String vm) {
+        if (Boolean.TRUE.equals(views.getOrDefault(vm, GuestView.NONE).started())) {
+            Optional.ofNullable(commandStarts.remove(vm)).ifPresent(result -> result.complete(VmReply.done(vm)));
+        } else if (commandEnds.containsKey(vm)) {
+            failStart(vm, commandEnds.get(vm).reason());
+        }
+    }
+
+    private void failStart(String vm, String why) {
+        Optional.ofNullable(commandStarts.remove(vm))
+                .ifPresent(result -> result.complete(
+                        VmReply.failed(vm, ErrorCode.REFUSED, "the command of VM " + vm + " did not start: " + why)));
+    }
+
+    /** Fails the callers that wait for the guest. */
+    private void stopped(String vm, String why) {
+        views.remove(vm);
+        failStart(vm, why);
+        guests.agents().vmStopped(vm, why);
     }
 
     void shutDown(ShutDownGuest shut) {
@@ -184,6 +224,11 @@ final class GuestTracker {
     void onStateChange(VmView view, VmRecord record) {
         String vm = view.name();
         updateSessions(view);
+        if (record.hold() == null || view.rests()) {
+            held.remove(vm);
+        } else {
+            held.add(vm);
+        }
         if (view.in(VmState.OUTGOING)) {
             outgoing.add(vm);
         } else if (outgoing.remove(vm) && view.in(VmState.RUNNING)) {
@@ -205,7 +250,7 @@ final class GuestTracker {
             GuestAddresses assigned = host.network(vm).addresses();
             GuestAddresses network =
                     hypervisor.has(Capability.USER_NETWORK) ? assigned.withUserNetworks(record.spec()) : assigned;
-            guests.agents().vmRunning(vm, record.spec().on(hypervisor), network);
+            guests.agents().vmRunning(vm, record.spec().on(hypervisor), network, held.contains(vm));
             VmEvent ended = commandEnds.get(vm);
             if (ended != null && view.in(VmState.RUNNING)) {
                 applyOnceDelivered(vm, ended); // The command exited during a migration that was then aborted.
@@ -221,9 +266,8 @@ final class GuestTracker {
             signals.remove(vm);
             views.remove(vm);
         } else {
-            views.remove(vm);
             String reason = view.reason().isEmpty() ? "" : ": " + view.reason();
-            guests.agents().vmStopped(vm, "VM " + vm + " is " + view.state() + reason);
+            stopped(vm, "VM " + vm + " is " + view.state() + reason);
         }
     }
 
@@ -236,14 +280,15 @@ final class GuestTracker {
         guests.migrations().left(vm);
         outgoing.remove(vm);
         paused.remove(vm);
-        views.remove(vm);
+        held.remove(vm);
         commandEnds.remove(vm);
         signals.remove(vm);
-        guests.agents().vmStopped(vm, "VM " + vm + " is no longer on this host");
+        stopped(vm, "VM " + vm + " is no longer on this host");
     }
 
     /** Adds the guest's readiness and health to a VM's view. */
     VmView withGuestStatus(VmView view) {
-        return view.with(views.getOrDefault(view.name(), GuestView.NONE));
+        GuestView guest = views.getOrDefault(view.name(), GuestView.NONE);
+        return view.with(held.contains(view.name()) ? guest.asHeld() : guest);
     }
 }

@@ -3,6 +3,7 @@ package dev.stardust.vm.host.actor;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import dev.stardust.vm.host.CommandHold;
 import dev.stardust.vm.host.HostActor;
 import dev.stardust.vm.host.Inventory;
 import dev.stardust.vm.host.NetworkRequest;
@@ -182,7 +183,8 @@ public final class LocalHostActor extends HostActor {
             if (!used.isEmpty()) {
                 return handled(() -> m.replyTo().tell(VmReply.failed(m.vm(), ErrorCode.CONFLICT, used)));
             }
-            VmRecord record = VmRecord.of(m.vm(), m.spec(), m.epoch(), VmState.STARTING, "");
+            VmRecord record = VmRecord.of(m.vm(), m.spec(), m.epoch(), VmState.STARTING, "")
+                    .withHold(m.held() == null ? null : new CommandHold(null));
             spawn(record, VmActor.start(services, getContext().getSelf(), record, m.replyTo()::tell));
             volumes.unreserve(m.vm());
         }

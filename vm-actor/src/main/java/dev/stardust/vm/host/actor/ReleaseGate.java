@@ -58,7 +58,7 @@ final class ReleaseGate {
             return awaitsVolumes(m.spec());
         }
         if (request instanceof HostActor.LifecycleRequest m) {
-            return m.verb() == HostActor.Verb.START
+            return (m.verb() == HostActor.Verb.START || m.verb() == HostActor.Verb.START_HELD)
                     && vms.containsKey(m.vm())
                     && awaitsVolumes(vms.get(m.vm()).record().spec());
         }

@@ -4,6 +4,7 @@ import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.vm.host.BarrierRequest;
+import dev.stardust.vm.host.CommandHold;
 import dev.stardust.vm.host.ConsoleOutput;
 import dev.stardust.vm.host.GcRequest;
 import dev.stardust.vm.host.GuestRequest;
@@ -49,6 +50,8 @@ import dev.stardust.vm.worker.client.RemoteMachine;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Optional;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import org.apache.pekko.actor.typed.Behavior;
@@ -300,6 +303,8 @@ final class RequestRouter {
         }
         switch (m.verb()) {
             case START -> submitStart(m.vm(), reply, vm -> vm.start(reply));
+            case START_HELD -> submitStart(m.vm(), reply, vm -> vm.startHeld(reply));
+            case RELEASE -> onRelease(m.vm(), reply);
             case STOP -> submit(m.vm(), reply, vm -> new LifecycleOperations(vm).kill(m.cause(), reply));
             case END ->
                 submit(m.vm(), reply, vm -> new LifecycleOperations(vm)
@@ -317,6 +322,19 @@ final class RequestRouter {
             case UNPAUSE -> submit(m.vm(), reply, vm -> new SleepOperations(vm).unpause(reply));
             case WAKE -> submit(m.vm(), reply, vm -> new SleepOperations(vm).wake(reply));
         }
+    }
+
+    private void onRelease(String name, Consumer<VmReply> reply) {
+        HostedVm kept = vms.get(name);
+        CompletionStage<VmReply> started = kept == null
+                        || kept.view().rests()
+                        || !CommandHold.appliesTo(kept.record().spec())
+                ? CompletableFuture.completedStage(VmReply.done(name))
+                : guestTracker.commandStarted(name);
+        used(name);
+        submit(name, reply, vm -> new LifecycleOperations(vm)
+                .release(released ->
+                        (released.ok() ? started : CompletableFuture.completedStage(released)).thenAccept(reply)));
     }
 
     /** A second removal shares the result of the first, so that it never returns while the files still exist. */

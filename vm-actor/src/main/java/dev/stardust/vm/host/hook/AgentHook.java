@@ -22,7 +22,7 @@ final class AgentHook implements VmHook {
         boolean runs = vm.state() != VmState.PAUSED;
         if (suspension.sleeps() && runs && vm.spec().linux() != null) {
             // A guest that is saved before its main command has started could not serve the connection that wakes it.
-            suspension.attempt(agent(agents, vm, false).thenCompose(ready -> agent(agents, vm, true)));
+            suspension.attempt(agent(agents, vm, false).thenCompose(ready -> agent(agents, vm, vm.hold() == null)));
             // The clients of a VM that has just migrated count only once their sessions have resumed.
             suspension.attempt(suspension.guests().migrations().resumed(vm.name()));
         }

@@ -42,9 +42,52 @@ public record LifecycleOperations(VmContext vm) {
                 new SleepOperations(vm).continueAsWake(operation, reply);
             } else {
                 vm.queue.finish(operation);
-                startNow(false, reply, reply);
+                startNow(new VmEvent.StartRequested(), reply, reply);
             }
         }));
+    }
+
+    /** Starts a stopped VM, but not its main command. */
+    public void startHeld(Consumer<VmReply> reply) {
+        vm.queue.submit(Operation.lasting(OperationKind.START, reply, operation -> {
+            transitions().requireHoldable();
+            vm.queue.finish(operation);
+            startNow(new VmEvent.StartRequested(false, true), reply, reply);
+        }));
+    }
+
+    /** Lets a held command start. The reply does not wait for that. */
+    public void release(Consumer<VmReply> reply) {
+        // A start overwrites the saved record, so the release waits for a start in progress.
+        submit(
+                Operation.instant(OperationKind.QUERY, reply, () -> releaseNow(reply)),
+                isHeld() ? Need.RUNNING : Need.NOTHING);
+    }
+
+    private void releaseNow(Consumer<VmReply> reply) {
+        if (!isHeld()) {
+            reply.accept(VmReply.done(vm.name));
+        } else if (vm.state() == VmState.RUNNING && transitions().record().stoppedIn() == null) {
+            transitions().update(transitions().record().withHold(null), () -> reply.accept(VmReply.done(vm.name)));
+        } else {
+            String reason = transitions().view(null).reason();
+            reply.accept(vm.conflict("cannot release VM " + vm.name + ": it stopped while it was held"
+                    + (reason.isEmpty() ? "" : " (" + reason + ")") + ". Run 'stardust start " + vm.name + "'"));
+        }
+    }
+
+    private boolean isHeld() {
+        return transitions().record().hold() != null;
+    }
+
+    /** Refuses to move a held VM that is not stopped, because the target host would run its command. */
+    boolean allowsMove(Consumer<VmReply> refusal) {
+        boolean allowed = !isHeld() || vm.state().rests();
+        if (!allowed) {
+            refusal.accept(vm.conflict("cannot move VM " + vm.name
+                    + ": its command is held. Try again when the VM has been released or stopped"));
+        }
+        return allowed;
     }
 
     /** Starts a VM if its restart policy still wants that. The actor repeats the request until the VM starts. */
@@ -55,7 +98,7 @@ public record LifecycleOperations(VmContext vm) {
                                     .restarts()
                                     .delayMs(transitions().record())
                                     .isPresent()) {
-                        startNow(true, refusal -> {}, started -> {});
+                        startNow(new VmEvent.StartRequested(true), refusal -> {}, started -> {});
                     }
                 })
                 .inBackground());
@@ -67,15 +110,15 @@ public record LifecycleOperations(VmContext vm) {
         if (transitions().reboots()) {
             vm.queue.submit(Operation.instant(OperationKind.RESTART, retry, () -> {
                 if (transitions().reboots()) {
-                    startNow(true, retry, started -> {});
+                    startNow(new VmEvent.StartRequested(true), retry, started -> {});
                 }
             }));
         }
     }
 
-    private void startNow(boolean automatic, Consumer<VmReply> refusal, Consumer<VmReply> reply) {
+    private void startNow(VmEvent.StartRequested start, Consumer<VmReply> refusal, Consumer<VmReply> reply) {
         if (hostAllowsStart(refusal) && reserveVolumes(vm.spec(), refusal)) {
-            transitions().apply(new VmEvent.StartRequested(automatic), reply);
+            transitions().apply(start, reply);
             vm.services.volumes().unreserve(vm.name);
         }
     }
@@ -95,9 +138,10 @@ public record LifecycleOperations(VmContext vm) {
         return used.isEmpty();
     }
 
-    /** Stops the VM at once. */
+    /** Stops the VM at once. A held guest has no command to kill, and first flushes the files that were copied into it. */
     public void kill(StopCause cause, Consumer<VmReply> reply) {
-        stop(new VmEvent.StopRequested(), Need.NOTHING, cause, reply);
+        boolean flushes = isHeld() && vm.state() == VmState.RUNNING && cause.kind() == StopCause.Kind.REQUEST;
+        stop(flushes ? new VmEvent.EndRequested(0) : new VmEvent.StopRequested(), Need.NOTHING, cause, reply);
     }
 
     /** See {@link HostActor.Verb#END}. A null {@code timeS} selects the VM's own grace period. */
@@ -136,7 +180,7 @@ public record LifecycleOperations(VmContext vm) {
     void stopForMove(StopCause cause, Consumer<VmReply> reply) {
         if (vm.state().rests()) {
             reply.accept(VmReply.done(vm.name));
-        } else {
+        } else if (allowsMove(reply)) {
             stopGracefully(vm.runningMachine().isPresent() && !hasAgent() ? MOVE_POWER_OFF_S : null, cause, reply);
         }
     }

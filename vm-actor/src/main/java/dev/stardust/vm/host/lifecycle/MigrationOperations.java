@@ -11,7 +11,11 @@ import dev.stardust.vm.host.VmEvent;
 public record MigrationOperations(VmContext vm) {
     public void step(HostActor.Step step) {
         if (step.event() instanceof VmEvent.OutgoingBegun) {
-            vm.queue.submit(Operation.instant(OperationKind.MIGRATE_OUT, step.reply(), () -> apply(step)));
+            vm.queue.submit(Operation.instant(OperationKind.MIGRATE_OUT, step.reply(), () -> {
+                if (new LifecycleOperations(vm).allowsMove(step.reply())) {
+                    apply(step);
+                }
+            }));
             return;
         }
         vm.queue.refuseAll(OperationKind.MIGRATE_OUT::equals, vm.conflict("the migration has ended"));

@@ -77,6 +77,13 @@ final class StartSequence {
         return saved;
     }
 
+    /** Returns whether the next run continues from saved memory, other than that of a cached boot. */
+    boolean resumesMemory(VmRecord record) {
+        return !disksWritten
+                && StartSource.of(record.spec()) instanceof StartSource.Restore source
+                && !source.isCachedBoot();
+    }
+
     /** Returns the record for a new run. A VM that has run before boots from its disks. */
     VmRecord newRun(VmRecord record) {
         note = "";

@@ -3,6 +3,7 @@ package dev.stardust.vm.host.lifecycle;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.retry.RetryPolicy;
+import dev.stardust.vm.host.CommandHold;
 import dev.stardust.vm.host.HostActor;
 import dev.stardust.vm.host.ReasonCode;
 import dev.stardust.vm.host.StopCause;
@@ -166,7 +167,7 @@ final class VmTransitions {
                         Math.max(patienceS, record.spec().patienceS())),
                 context.getSelf(),
                 new VmCommand.ShutdownIgnored(life));
-        update(restarts.shutdownRequested(record, cause));
+        update(restarts.shutdownRequested(record, cause), () -> {});
     }
 
     /** Notes that a request to shut down did not reach the guest. */
@@ -178,14 +179,19 @@ final class VmTransitions {
 
     void withdrawStop() {
         if (record.stoppedIn() != null) {
-            update(restarts.keptRunning(record));
+            update(restarts.keptRunning(record), () -> {});
         }
     }
 
-    private void update(VmRecord changed) {
+    /** Fails unless the next start can be held. */
+    void requireHoldable() {
+        CommandHold.requirePossible(record.spec(), starts.resumesMemory(record));
+    }
+
+    void update(VmRecord changed, Runnable saved) {
         record = changed;
         publish();
-        writer.save(record, () -> {});
+        writer.save(record, saved);
     }
 
     private void scheduleRestart() {
@@ -287,9 +293,7 @@ final class VmTransitions {
             reply.accept(VmReply.failed(record.name(), ErrorCode.CONFLICT, "the VM is " + state.label()));
             return;
         }
-        record = record.withSpec(spec);
-        publish();
-        writer.save(record, () -> reply.accept(VmReply.done(record.name())));
+        update(record.withSpec(spec), () -> reply.accept(VmReply.done(record.name())));
     }
 
     /** Applies the event when the stage completes. If the stage fails, the VM fails instead. */
@@ -350,6 +354,7 @@ final class VmTransitions {
     private void recordKillByPowerOff() {
         Workload workload = record.spec().workload();
         if (lacksExitCodeOfRequestedStop()
+                && record.hold() == null
                 && workload != null
                 && !workload.command().isEmpty()) {
             record = record.withExitCode(KILLED_CODE);
@@ -402,12 +407,13 @@ final class VmTransitions {
         VmState previous = state;
         state = next;
         record = VmStatusMessages.entering(record, next, event, this::remark);
-        record = next.rests() ? restarts.exited(record) : record;
+        record = next.rests() ? restarts.exited(record.withExitCodeBeforeHold()) : record;
         if (event instanceof VmEvent.CommandEnded ended) {
             record = record.withExitCode(ended.code());
         } else if (event instanceof VmEvent.GuestEnded ended) {
             restarts.guestEnded(ended.reasonCode());
         } else if (event instanceof VmEvent.StartRequested start) {
+            record = record.withHold(start.held() ? new CommandHold(record.exitCode()) : null);
             record = restarts.starting(record.withExitCode(null), start.byItself());
             record = starts.newRun(record);
             machine.newRun();

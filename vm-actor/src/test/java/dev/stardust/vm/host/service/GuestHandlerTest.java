@@ -87,7 +87,7 @@ class GuestHandlerTest {
                 .start();
         guests = newHost();
         eventually("the agent listens", () -> ListeningSockets.has(socket));
-        guests.agents().vmRunning("web", spec, GuestAddresses.NONE);
+        guests.agents().vmRunning("web", spec, GuestAddresses.NONE, false);
     }
 
     private GuestHandler newHost() {
@@ -251,7 +251,8 @@ class GuestHandlerTest {
                                     .command(List.of("work"))
                                     .input(true)
                                     .build()),
-                            GuestAddresses.NONE);
+                            GuestAddresses.NONE,
+                            false);
             eventually("it runs", () -> await(guests.fetchOutput("job", "s")).started());
             await(guests.sendInput(
                     "job", "s", new GuestInput("in".getBytes(StandardCharsets.UTF_8), false, 0, 0, 0, false)));
@@ -280,7 +281,7 @@ class GuestHandlerTest {
         guests.migrations().incoming("web");
         assertTrue(fetch("s").moving());
         guests.migrations().settled("web");
-        guests.agents().vmRunning("web", spec, GuestAddresses.NONE);
+        guests.agents().vmRunning("web", spec, GuestAddresses.NONE, false);
     }
 
     private void migrate() throws Exception {
@@ -434,7 +435,7 @@ class GuestHandlerTest {
         try (FakeAgent older = new FakeAgent(directory.resolve(AgentConnector.PORT))) {
             Workload work =
                     Workload.builder().command(List.of("work")).input(true).build();
-            guests.agents().vmRunning("job", GuestAgentsTest.spec(work), GuestAddresses.NONE);
+            guests.agents().vmRunning("job", GuestAgentsTest.spec(work), GuestAddresses.NONE, false);
             guests.openSession("job", "s", order(false, 0), WAIT_MS);
             eventually("the client is attached", () -> await(guests.fetchOutput("job", "s"))
                     .started());
