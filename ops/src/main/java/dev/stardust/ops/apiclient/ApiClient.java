@@ -32,6 +32,8 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLException;
+import org.apache.commons.codec.digest.HmacAlgorithms;
+import org.apache.commons.codec.digest.HmacUtils;
 
 /** Calls the operations of a node's HTTP API, for the CLI and for other nodes. */
 public final class ApiClient {
@@ -136,6 +138,11 @@ public final class ApiClient {
 
     public boolean hasNamedToken() {
         return NamedToken.parse(token).isPresent();
+    }
+
+    /** Returns a hash of the text, in hex, that only the holders of this client's token can compute. */
+    public String keyedHash(String text) {
+        return new HmacUtils(HmacAlgorithms.HMAC_SHA_256, "hash:" + token).hmacHex(text);
     }
 
     /** The node's host:port. */

@@ -54,6 +54,7 @@ public record HostList(Supplier<StateCache> stateCache, Supplier<RaftKvStore> kv
                 null,
                 false,
                 false,
+                false,
                 null);
     }
 
@@ -81,6 +82,7 @@ public record HostList(Supplier<StateCache> stateCache, Supplier<RaftKvStore> kv
                 entry.level(),
                 entry.containerProblem() == null,
                 entry.acceleratesLinux(),
+                entry.networkProblem() == null,
                 view.state() == HostState.ALIVE ? null : new HostOutage(state, view.id(), caller::covers).describe());
     }
 

@@ -60,7 +60,8 @@ public final class StoredValue {
         storedAs(name, version);
     }
 
-    void storedAs(String secret, String version) {
+    /** Makes the translated file name a secret of another name. */
+    public void storedAs(String secret, String version) {
         references.forEach(reference -> reference.text = secret + "@" + version);
     }
 }

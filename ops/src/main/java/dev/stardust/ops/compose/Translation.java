@@ -234,6 +234,11 @@ public final class Translation {
         return document.yaml();
     }
 
+    /** Returns the same as {@link #text}, as maps, lists and scalars. */
+    public Object plain() {
+        return document.plain();
+    }
+
     public Collection<StoredValue> values() {
         return values.values();
     }

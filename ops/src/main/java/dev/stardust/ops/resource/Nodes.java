@@ -322,6 +322,7 @@ public final class Nodes {
      * @param reason why the host is not alive or accepts no VMs, or empty
      * @param level its node's feature level; missing before it has joined, and from versions up to 0.4
      * @param containers whether the host can run containers
+     * @param networks whether the host can join cluster networks
      * @param accelerated whether Linux guests on the host are hardware-accelerated, and not emulated
      * @param outage the effects of a host that is stopped or dead; else missing
      */
@@ -343,6 +344,7 @@ public final class Nodes {
             Integer level,
             Boolean containers,
             Boolean accelerated,
+            Boolean networks,
             Outage outage) {}
 
     /**

@@ -73,7 +73,8 @@ final class MountsTest {
                 new DeployedState(
                         () -> existing.toArray(Volume[]::new),
                         () -> new Nodes.Host[] {
-                            new Nodes.Host("1", "n", "alive", "", "leader", 0, 0, 0, 0, "", "", level, true, true, null)
+                            new Nodes.Host(
+                                    "1", "n", "alive", "", "leader", 0, 0, 0, 0, "", "", level, true, true, true, null)
                         },
                         name -> Optional.empty()));
     }

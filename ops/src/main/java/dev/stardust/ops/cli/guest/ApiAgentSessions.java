@@ -16,7 +16,7 @@ import java.util.List;
 import java.util.Map;
 
 /** Runs the guest agent's binary for the SSH server and the port forwarder, through the node's exec sessions. */
-record ApiAgentSessions(ApiClient client, String vm) implements AgentSessions {
+public record ApiAgentSessions(ApiClient client, String vm) implements AgentSessions {
     @Override
     public Session start(List<String> arguments, Map<String, String> variables, int columns, int rows)
             throws IOException {

@@ -18,7 +18,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 
 /** Runs the guest agent's binary as a command inside a VM, to pack or unpack files for {@code stardust cp}. */
-final class GuestProgram implements AgentCommand.Program {
+public final class GuestProgram implements AgentCommand.Program {
     /** In a process forked by the agent, this path is the agent's binary, wherever that is installed. */
     static final String ITSELF = "/proc/self/exe";
 
@@ -43,7 +43,7 @@ final class GuestProgram implements AgentCommand.Program {
         this.input = session.input();
     }
 
-    static GuestProgram start(ApiClient client, String vm, List<String> arguments) {
+    public static GuestProgram start(ApiClient client, String vm, List<String> arguments) {
         List<String> command = new ArrayList<>(List.of(ITSELF));
         command.addAll(arguments);
         SessionClient session = new SessionClient(client, vm);

@@ -28,7 +28,7 @@ final class HelpLayout {
     private record Group(String heading, String names) {}
 
     private static final List<Group> COMMAND_GROUPS = List.of(
-            new Group("Get started", "up down ui doctor demo help generate-completion"),
+            new Group("Get started", "up down ui docker-api doctor demo help generate-completion"),
             new Group(
                     "Run VMs",
                     "run exec attach console cp ssh ssh-config port-forward stop start restart pause unpause sleep wake kill wait rm update device balloon gc"),

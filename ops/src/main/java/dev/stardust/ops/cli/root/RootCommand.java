@@ -22,6 +22,7 @@ import dev.stardust.ops.cli.deploy.DeploymentCommand;
 import dev.stardust.ops.cli.deploy.PlanCommand;
 import dev.stardust.ops.cli.deploy.SecretCommand;
 import dev.stardust.ops.cli.deploy.ValidateCommand;
+import dev.stardust.ops.cli.docker.DockerApiCommand;
 import dev.stardust.ops.cli.guest.AttachCommand;
 import dev.stardust.ops.cli.guest.ConsoleCommand;
 import dev.stardust.ops.cli.guest.CopyCommand;
@@ -202,6 +203,7 @@ public final class RootCommand {
         all.put("deploy", DeployCommand.class);
         all.put("deployment", DeploymentCommand.class);
         all.put("secret", SecretCommand.class);
+        all.put("docker-api", DockerApiCommand.class);
         all.put("run", RunCommand.class);
         all.put("ps", PsCommand.class);
         all.put("inspect", InspectCommand.class);

@@ -86,7 +86,12 @@ public final class SessionClient {
 
     /** Forwards {@code in} to the command on background threads. */
     public void readFrom(InputStream in, DetachKeys keys) {
-        Pieces pieces = input(new Pieces(false), () -> keys != null && keys.found());
+        readFrom(in, keys, true);
+    }
+
+    /** Unless it {@code closes} the command's input, the end of {@code in} detaches from the command. */
+    public void readFrom(InputStream in, DetachKeys keys, boolean closes) {
+        Pieces pieces = input(new Pieces(false), () -> !closes || (keys != null && keys.found()));
         daemon("input", () -> read(in, keys, pieces));
     }
 

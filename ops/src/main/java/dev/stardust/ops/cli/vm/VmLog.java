@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.function.Consumer;
 
 /** Reads a VM's log from a node, a part at a time. */
-final class VmLog {
+public final class VmLog {
     private static final String CONSOLE = "console";
 
     /**
@@ -19,14 +19,14 @@ final class VmLog {
      * @param sinceMs the time of the first output to read, or null
      * @param console whether to read the console in place of the main command's output
      */
-    record Selection(Long sinceMs, boolean timed, boolean console) {}
+    public record Selection(Long sinceMs, boolean timed, boolean console) {}
 
     /**
      * Output of one stream.
      *
      * @param text one character for each byte, because the output need not be UTF-8
      */
-    record Piece(boolean errors, String text) {
+    public record Piece(boolean errors, String text) {
         byte[] bytes() {
             return text.getBytes(StandardCharsets.ISO_8859_1);
         }
@@ -36,6 +36,7 @@ final class VmLog {
     private final String vm;
     private final String parameters;
     private long offset;
+    private List<Piece> earlier = List.of();
 
     /** Whether the console's output ended with a CR, whose LF may come with the next read. */
     private boolean heldReturn;
@@ -43,7 +44,7 @@ final class VmLog {
     /** The number of lines to keep of the existing log, or -1 for all. */
     private int tail;
 
-    VmLog(ApiClient client, String vm, Selection selection, int tail) {
+    public VmLog(ApiClient client, String vm, Selection selection, int tail) {
         this.client = client;
         this.vm = vm;
         this.tail = tail;
@@ -54,8 +55,14 @@ final class VmLog {
                         .next();
     }
 
+    /** Puts this output before the VM's own. */
+    public VmLog startingWith(List<Piece> pieces) {
+        earlier = pieces;
+        return this;
+    }
+
     /** Passes on the output since the last call. */
-    void read(Consumer<Piece> out) {
+    public void read(Consumer<Piece> out) {
         if (tail < 0) {
             readAll(out);
             return;
@@ -67,6 +74,8 @@ final class VmLog {
     }
 
     private void readAll(Consumer<Piece> out) {
+        earlier.forEach(out);
+        earlier = List.of();
         Guests.Log part;
         do {
             part = client.askWith("offset=" + offset + parameters, Guests.LOG, null, vm);

@@ -67,14 +67,20 @@ public final class PortForwarder implements AutoCloseable {
             while (true) {
                 Socket client = listener.accept();
                 slots.acquireUninterruptibly();
-                Background.shared().run("port-forward", () -> forward(client, guestPort));
+                Background.shared().run("port-forward", () -> forwardInSlot(client, guestPort));
             }
         } catch (IOException e) {
             failure.complete("cannot accept connections on port " + listener.getLocalPort() + ": " + e.getMessage());
         }
     }
 
-    private void forward(Socket client, int guestPort) {
+    /** Relays one connection that the caller has accepted, until it ends. */
+    public void forward(Socket client, int guestPort) {
+        slots.acquireUninterruptibly();
+        forwardInSlot(client, guestPort);
+    }
+
+    private void forwardInSlot(Socket client, int guestPort) {
         try (client;
                 GuestStream stream = login.connect(List.of("localhost", Integer.toString(guestPort)))) {
             relay(client, stream);

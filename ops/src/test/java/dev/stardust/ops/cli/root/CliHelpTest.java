@@ -23,7 +23,7 @@ import picocli.CommandLine.Model.CommandSpec;
 
 class CliHelpTest {
     /** One line per command, plus headings. In a checkout, the launcher script appends the development commands. */
-    private static final int MAX_OVERVIEW_LINES = 91;
+    private static final int MAX_OVERVIEW_LINES = 92;
 
     @Test
     void referencePageIsUpToDate() throws IOException {

@@ -6,10 +6,13 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.chunk.manifest.Sha256;
 import dev.stardust.ops.cli.docker.http.DockerException;
 import dev.stardust.ops.cli.docker.http.DockerServer;
+import dev.stardust.ops.cli.docker.http.Filters;
 import dev.stardust.ops.cli.docker.http.Json;
 import dev.stardust.ops.cli.docker.state.Scope;
 import dev.stardust.ops.cli.image.ImagePull;
 import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.regex.Pattern;
 
 /** Maps Docker's image names to the images of the cluster. */
@@ -26,6 +29,7 @@ public final class Images {
     public record Image(String name, String id, ObjectNode config) {}
 
     private final Scope scope;
+    private final Map<String, String> namesById = new ConcurrentHashMap<>();
 
     public Images(Scope scope) {
         this.scope = scope;
@@ -43,7 +47,9 @@ public final class Images {
             config.putArray("Cmd").add("/bin/ryuk");
             return new Image("", "sha256:" + Sha256.of("cleaner"), config);
         }
-        String found = ImagePull.seek(scope.client(), name, false).image();
+        String found = namesById.containsKey(name)
+                ? namesById.get(name)
+                : ImagePull.seek(scope.client(), name, false).image();
         if (found == null) {
             throw DockerException.notFound("No such image: " + name);
         }
@@ -57,8 +63,13 @@ public final class Images {
         Json.texts(workload.path("variables")).forEach((key, value) -> variables.add(key + "=" + value));
         config.put("User", workload.path("user").asText(""))
                 .put("WorkingDir", workload.path("folder").asText(""));
-        return new Image(found, "sha256:" + Sha256.of(image.path("manifest").asText() + image.path("boot")), config);
+        String id = "sha256:" + Sha256.of(image.path("manifest").asText() + image.path("boot"));
+        namesById.put(id, found);
+        return new Image(found, id, config);
     }
+
+    /** Removes the images with these labels that were built through the gateway. */
+    public void removeMatching(Filters filters) {}
 
     public void addTo(DockerServer server) {
         server.on("GET /images/*/json", exchange -> {

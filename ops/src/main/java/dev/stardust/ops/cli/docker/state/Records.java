@@ -80,6 +80,10 @@ public final class Records<T> {
         }
     }
 
+    public synchronized void clear() {
+        List.copyOf(all.keySet()).forEach(this::remove);
+    }
+
     private Path file(String key) {
         return directory.resolve(Sha256.of(key) + ".json");
     }

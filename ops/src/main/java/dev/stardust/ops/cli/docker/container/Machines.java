@@ -1,0 +1,118 @@
+package dev.stardust.ops.cli.docker.container;
+
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.apiclient.CliException;
+import dev.stardust.ops.cli.context.Jobs;
+import dev.stardust.ops.cli.docker.image.Images;
+import dev.stardust.ops.cli.docker.state.Scope;
+import dev.stardust.ops.resource.Vms;
+import java.io.IOException;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Creates, holds and removes the VMs of containers, and renews those that expire. The caller holds the container's lock. */
+final class Machines {
+    private static final Logger LOG = LoggerFactory.getLogger(Machines.class);
+
+    private final Scope scope;
+    private final ApiClient client;
+    private final GuestDefaults defaults;
+    private final Images images;
+    private final VmRequests requests;
+    private final Set<String> expiring = ConcurrentHashMap.newKeySet();
+
+    Machines(Scope scope, GuestDefaults defaults, Images images, VmRequests requests) {
+        this.scope = scope;
+        client = scope.client();
+        this.defaults = defaults;
+        this.images = images;
+        this.requests = requests;
+    }
+
+    /** Returns the translation's warnings, or fails for a setting that cannot work. */
+    List<String> check(Container container) throws IOException {
+        HostAbilities hosts = HostAbilities.of(scope);
+        return requests.of(container, hosts, hosts.choosesContainer(defaults)).warnings();
+    }
+
+    /** Creates the container's VM with its command held. */
+    void create(Container container) throws IOException {
+        HostAbilities hosts = HostAbilities.of(scope);
+        boolean asContainer = hosts.choosesContainer(defaults);
+        try {
+            boot(container, requests.of(container, hosts, asContainer).vm());
+        } catch (CliException e) {
+            // Containers refuse some images and volumes that VMs accept.
+            if (!asContainer
+                    || defaults.runtime() != GuestDefaults.Isolation.auto
+                    || e.isConnectionFailure()
+                    || (e.exitCode() != CliException.REFUSED && e.exitCode() != CliException.USAGE)) {
+                throw e;
+            }
+            LOG.info("{} starts as a VM, because it cannot run as a container: {}", container.name, e.getMessage());
+            boot(container, requests.of(container, hosts, false).vm());
+        }
+    }
+
+    /** Boots the image that the container was created from, even if another image has its name by now. */
+    void boot(Container container, ObjectNode vm) {
+        run(vm.put("image", images.require(container.imageId).name()).put(Vms.HOLD, true));
+    }
+
+    /** Sends {@code POST /vms}, and leaves no VM behind if that fails. */
+    void run(ObjectNode vm) {
+        String name = vm.path("name").asText();
+        try {
+            if (vm.has("ttlS")) {
+                expiring.add(name);
+            }
+            Jobs.result(client, Vms.RUN, vm, "");
+        } catch (CliException e) {
+            try {
+                remove(name);
+            } catch (CliException later) {
+                e.addSuppressed(later);
+            }
+            throw e;
+        }
+    }
+
+    /** Returns empty if the cluster has no such VM. */
+    Optional<JsonNode> describe(String vm) {
+        try {
+            return Optional.of(client.tree(Vms.GET, null, "", vm));
+        } catch (CliException e) {
+            if (e.exitCode() == CliException.NOT_FOUND) {
+                return Optional.empty();
+            }
+            throw e;
+        }
+    }
+
+    /** Shuts the guest down. A negative time selects the VM's own. */
+    void stop(String vm, int seconds) {
+        Jobs.result(client, Vms.GRACEFUL_STOP, null, seconds < 0 ? "" : Vms.TIME + "=" + seconds, vm);
+    }
+
+    /** A VM whose removal fails is left to expire. */
+    void remove(String vm) {
+        expiring.remove(vm);
+        scope.remove(Vms.REMOVE, "force=true", vm);
+    }
+
+    void renewAll() {
+        for (String vm : expiring) {
+            try {
+                client.ask(Vms.TTL, new Vms.Ttl(defaults.ttlS()), vm);
+            } catch (CliException e) {
+                LOG.info("cannot renew VM {}: {}", vm, e.getMessage());
+            }
+        }
+    }
+}
