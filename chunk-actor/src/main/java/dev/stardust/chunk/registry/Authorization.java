@@ -14,6 +14,7 @@ import java.net.URI;
 import java.net.URLEncoder;
 import java.net.UnknownHostException;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
@@ -42,6 +43,7 @@ final class Authorization {
 
     private volatile String header;
     private volatile String withheldFrom;
+    private volatile boolean denied;
 
     /**
      * Creates an authorization without a header yet.
@@ -82,6 +84,11 @@ final class Authorization {
     /** Returns the token server that did not receive the login because it is in another domain, or null. */
     String withheldFrom() {
         return withheldFrom;
+    }
+
+    /** Whether the token server has rejected the login. */
+    boolean wasDenied() {
+        return denied;
     }
 
     /**
@@ -143,6 +150,7 @@ final class Authorization {
                             + ", which does not respond (" + e.getMessage() + "): try again later",
                     e);
         }
+        denied = shown != null && RegistryClient.isDenial(status);
         if (status != HttpURLConnection.HTTP_OK) {
             throw RegistryClient.failure(source, this, status, Http.error(response), "a token from " + realm.getHost());
         }
@@ -159,13 +167,23 @@ final class Authorization {
         if (redirectedTo != null && challenged != null) {
             return challenged;
         }
+        if (source.repository().isEmpty()) {
+            return null;
+        }
         Matcher path = REPOSITORY.matcher(at.getPath());
         return "repository:" + (redirectedTo != null && path.matches() ? path.group(1) : source.repository()) + ":"
                 + actions;
     }
 
     private static String form(String service, String scope) {
-        return (service == null ? "" : "service=" + escaped(service) + "&") + "scope=" + escaped(scope);
+        List<String> fields = new ArrayList<>();
+        if (service != null) {
+            fields.add("service=" + escaped(service));
+        }
+        if (scope != null) {
+            fields.add("scope=" + escaped(scope));
+        }
+        return String.join("&", fields);
     }
 
     private static String escaped(String text) {

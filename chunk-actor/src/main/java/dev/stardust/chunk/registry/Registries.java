@@ -7,10 +7,13 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.Function;
+import java.util.regex.Pattern;
 
 /** A node's image registry settings: the default registry, the mirrors, and the hosts that use plain HTTP. */
 public final class Registries {
     private static final String PLAIN = "http://";
+    private static final Pattern ON_LOOPBACK = Pattern.compile("(localhost|127\\.[0-9.]+|\\[::1])(:[0-9]+)?(/.*)?");
 
     /** The default registry, or null. */
     private final String standard;
@@ -51,6 +54,27 @@ public final class Registries {
     /** Returns whether the name or the settings specify a registry, without Docker's fallback to docker.io. */
     public boolean tell(String name) {
         return standard != null || Reference.hasRegistry(name);
+    }
+
+    /** Returns whether a registry, or the registry of a full reference, is on a loopback address. */
+    public static boolean isOnLoopback(String reference) {
+        return ON_LOOPBACK.matcher(reference).matches();
+    }
+
+    /**
+     * Like Docker, accepts a registry on loopback without TLS.
+     *
+     * @param request gets whether to use plain HTTP
+     */
+    public static <T> T withPlainLoopback(String reference, Function<Boolean, T> request) {
+        try {
+            return request.apply(false);
+        } catch (RuntimeException e) {
+            if (!isOnLoopback(reference)) {
+                throw e;
+            }
+            return request.apply(true);
+        }
     }
 
     /** Parses an image name, using the default registry. */

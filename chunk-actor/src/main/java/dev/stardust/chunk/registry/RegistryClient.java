@@ -238,7 +238,7 @@ final class RegistryClient {
     static ClusterException failure(Source source, Authorization by, int status, String body, String what) {
         String said = errorDetail(body);
         String host = source.host();
-        if (status == HttpURLConnection.HTTP_UNAUTHORIZED || status == HttpURLConnection.HTTP_FORBIDDEN) {
+        if (isDenial(status)) {
             if (by.redirectedTo() != null) {
                 return new ClusterException(
                         ErrorCode.REFUSED,
@@ -297,6 +297,38 @@ final class RegistryClient {
                         ? "the registry " + source.host() + " has no repository " + source.repository()
                         : "the registry " + source.host() + " has no version " + version + " of " + source.repository()
                                 + "; available tags: " + there + (tags.size() > MAX_TAGS_SHOWN ? " and others" : ""));
+    }
+
+    /** Requests the API's root. An anonymous token, or the response of another host, proves nothing about the login. */
+    boolean acceptsLogin() throws IOException {
+        HttpURLConnection http;
+        try {
+            http = send("GET", source.address(""), Map.of(), null);
+        } catch (ClusterException e) {
+            if (authorization.wasDenied()) {
+                return false;
+            }
+            throw e;
+        }
+        int status = Http.status(http);
+        http.disconnect();
+        if (authorization.withheldFrom() != null || !isOwn(addressOf(http))) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "cannot check the login: the registry " + source.host()
+                            + " refers to a server in another domain, which does not get logins. Log in to that server");
+        }
+        if (status != HttpURLConnection.HTTP_OK && !isDenial(status)) {
+            throw new ClusterException(
+                    ErrorCode.REFUSED,
+                    "cannot check the login: " + source.host() + " returned HTTP " + status
+                            + ". Check that it is an image registry");
+        }
+        return status == HttpURLConnection.HTTP_OK;
+    }
+
+    static boolean isDenial(int status) {
+        return status == HttpURLConnection.HTTP_UNAUTHORIZED || status == HttpURLConnection.HTTP_FORBIDDEN;
     }
 
     /** Whether it has a blob. */

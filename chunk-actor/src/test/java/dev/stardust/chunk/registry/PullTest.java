@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import dev.stardust.chunk.format.KnownLayers;
 import dev.stardust.chunk.format.LayeredImport;
+import dev.stardust.chunk.http.HttpAccess;
 import dev.stardust.chunk.manifest.ImportResult;
 import dev.stardust.chunk.manifest.Progress;
 import dev.stardust.chunk.manifest.Sha256;
@@ -79,6 +80,26 @@ class PullTest {
 
     private void assertHas(Path layout, byte[] blob) throws IOException {
         assertArrayEquals(blob, Files.readAllBytes(layout.resolve("blobs/sha256/" + Sha256.of(blob))));
+    }
+
+    @Test
+    void aLoginIsAcceptedOnlyByTheRegistryOrItsTokenServer() throws IOException {
+        Login right = new Login("ann", "secret", null);
+        Login wrong = new Login("ann", "guess", null);
+        HttpAccess access = HttpAccess.ofProcess();
+        try (MockRegistry registry = new MockRegistry()) {
+            assertThrows(ClusterException.class, () -> LoginCheck.accepts(registry.host(), true, right, access));
+            for (String challenge : List.of("Basic realm=\"x\"", "Bearer realm=\"/token\",service=\"x\"")) {
+                registry.instead = (http, path) -> {
+                    String shown = http.getRequestHeaders().getFirst("Authorization");
+                    return (right.basic().equals(shown) || "Bearer t".equals(shown))
+                            ? MockRegistry.send(http, 200, MockRegistry.JSON.writeValueAsBytes(Map.of("token", "t")))
+                            : MockRegistry.challenge(http, challenge);
+                };
+                assertTrue(LoginCheck.accepts(registry.host(), true, right, access), challenge);
+                assertFalse(LoginCheck.accepts(registry.host(), true, wrong, access), challenge);
+            }
+        }
     }
 
     @Test

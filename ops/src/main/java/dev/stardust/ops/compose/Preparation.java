@@ -1,5 +1,6 @@
 package dev.stardust.ops.compose;
 
+import dev.stardust.chunk.registry.Registries;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.ops.resource.Deployments;
@@ -80,8 +81,6 @@ public final class Preparation {
      * @param notes the cluster's warnings
      */
     public record Result(boolean complete, List<String> notes) {}
-
-    private static final Pattern ON_LOOPBACK = Pattern.compile("(localhost|127\\.[0-9.]+|\\[::1])(:[0-9]+)?/.*");
 
     /** Matches a reference to a stored value, and captures its project. */
     private static final Pattern STORED_VALUE = Pattern.compile("(?<![\\w.-])([a-z0-9-]++)\\.[\\w.-]++@");
@@ -267,15 +266,10 @@ public final class Preparation {
         return sought.image() != null && sought.reference() == null;
     }
 
-    /** Like Docker, accepts a registry on loopback without TLS. */
     private void pull(Sought sought, String name) {
-        try {
-            cluster.pull(sought, name, false);
-        } catch (RuntimeException e) {
-            if (!ON_LOOPBACK.matcher(sought.reference()).matches()) {
-                throw e;
-            }
-            cluster.pull(sought, name, true);
-        }
+        Registries.withPlainLoopback(sought.reference(), plainHttp -> {
+            cluster.pull(sought, name, plainHttp);
+            return null;
+        });
     }
 }

@@ -73,9 +73,9 @@ final class Gateway implements Callable<Integer> {
         GuestDefaults defaults = options.defaults();
         Scope scope = Scope.open(client, self.directory());
         Events events = new Events();
-        Images images = new Images(scope);
+        Images images = new Images(scope, events);
         ContainerApi containers = new ContainerApi(scope, defaults, images, events, server);
-        images.addTo(server);
+        images.addTo(server, id -> containers.userOf(id).isPresent(), containers::vmOf);
         new SystemEndpoints(scope, containers).addTo(server);
         server.on("GET /events", events::serve)
                 .on("GET " + STATUS, exchange -> {

@@ -13,7 +13,7 @@ import java.nio.file.Path;
 import java.util.Map;
 
 /** Imports an image into the cluster through a node. */
-final class ImageImport {
+public final class ImageImport {
     private ImageImport() {}
 
     /**
@@ -22,7 +22,7 @@ final class ImageImport {
      * @param file a local path; it is uploaded if the node cannot read it
      * @param boot the boot configuration, or null to detect it from the image
      */
-    static JsonNode byNode(ApiClient client, String name, Path file, Map<String, Object> boot) {
+    public static JsonNode byNode(ApiClient client, String name, Path file, Map<String, Object> boot) {
         return Upload.to(client, file, name, path -> byNode(client, name, path, boot));
     }
 

@@ -1,6 +1,7 @@
 package dev.stardust.ops.cli.image;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.MissingNode;
 import dev.stardust.chunk.format.CheckedTar;
 import dev.stardust.chunk.format.Compressed;
 import dev.stardust.hypervisor.libc.OwnerOnly;
@@ -37,6 +38,7 @@ import picocli.CommandLine.Spec;
         footer = "stardust image load -i app.tar")
 public final class ImageLoadCommand implements Callable<Integer> {
     private static final String MANIFEST = "manifest.json";
+    private static final int MAX_JSON_BYTES = 4 << 20;
 
     @Mixin
     private NodeOptions node;
@@ -98,12 +100,21 @@ public final class ImageLoadCommand implements Callable<Integer> {
 
     /** Returns a field of the first image in the archive's manifest. {@code shown} names the archive in errors. */
     public static Optional<String> manifestField(Path archive, String shown, String field) {
+        return Optional.of(manifest(archive, shown).at("/0/" + field).asText()).filter(text -> !text.isEmpty());
+    }
+
+    /** Returns the archive's list of images, or a missing node. */
+    public static JsonNode manifest(Path archive, String shown) {
+        return json(archive, shown, MANIFEST);
+    }
+
+    /** Returns a JSON file of the archive, or a missing node. */
+    public static JsonNode json(Path archive, String shown, String file) {
         try (InputStream in = Files.newInputStream(archive);
                 CheckedTar tar = new CheckedTar(Compressed.unpacked(in), StandardCharsets.UTF_8)) {
             for (TarArchiveEntry entry = tar.getNextEntry(); entry != null; entry = tar.getNextEntry()) {
-                if (entry.getName().equals(MANIFEST) || entry.getName().equals("./" + MANIFEST)) {
-                    JsonNode value = ApiClient.JSON.readTree(tar.readAllBytes()).at("/0/" + field);
-                    return Optional.of(value.asText()).filter(text -> !text.isEmpty());
+                if (entry.getName().equals(file) || entry.getName().equals("./" + file)) {
+                    return ApiClient.JSON.readTree(tar.readNBytes(MAX_JSON_BYTES));
                 }
             }
         } catch (IOException | IllegalArgumentException e) {
@@ -112,6 +123,6 @@ public final class ImageLoadCommand implements Callable<Integer> {
                     shown + " is truncated, damaged or not a tar archive: " + e.getMessage()
                             + ". Save the image again, or use 'stardust image import' for other formats.");
         }
-        return Optional.empty();
+        return MissingNode.getInstance();
     }
 }

@@ -2,16 +2,11 @@ package dev.stardust.ops.cli.image;
 
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
-import dev.stardust.ops.cli.context.ByteProgress;
 import dev.stardust.ops.cli.context.CliContext;
-import dev.stardust.ops.cli.context.Jobs;
 import dev.stardust.ops.cli.context.Terminal;
 import dev.stardust.ops.cli.support.NodeOptions;
 import dev.stardust.ops.cli.support.OutputFile;
-import dev.stardust.ops.resource.Images;
-import dev.stardust.ops.resource.Uploads;
 import java.io.IOException;
-import java.io.OutputStream;
 import java.nio.file.Path;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
@@ -47,28 +42,11 @@ final class ImageSaveCommand implements Callable<Integer> {
                     CliException.USAGE, "refusing to write an image to a terminal: use -o FILE or redirect the output");
         }
         ApiClient client = node.client();
-        Images.Archive archive = Jobs.run(client, Images.ARCHIVE, null, image, state -> {}, image);
-        try {
-            if (file == null) {
-                download(client, archive, CliContext.current().rawOut());
-            } else {
-                OutputFile.write(file, out -> download(client, archive, out));
-            }
-        } finally {
-            client.ask(Uploads.REMOVE, null, archive.upload());
+        if (file == null) {
+            ImageDownload.to(CliContext.current().rawOut(), client, image);
+        } else {
+            OutputFile.write(file, out -> ImageDownload.to(out, client, image));
         }
         return 0;
-    }
-
-    private void download(ApiClient client, Images.Archive archive, OutputStream out) throws IOException {
-        try (ByteProgress bar = ByteProgress.of(image)) {
-            for (long at = 0; at < archive.sizeBytes(); ) {
-                byte[] part = client.askWith("offset=" + at, Uploads.GET, null, archive.upload())
-                        .data();
-                out.write(part);
-                at += part.length;
-                bar.to(at, archive.sizeBytes());
-            }
-        }
     }
 }

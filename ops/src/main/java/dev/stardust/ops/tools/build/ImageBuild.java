@@ -3,14 +3,13 @@ package dev.stardust.ops.tools.build;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Stream;
+import java.util.function.BooleanSupplier;
 
 /**
  * Builds a container image from a Dockerfile with buildah, podman or docker.
@@ -33,22 +32,28 @@ public record ImageBuild(String context, String dockerfile, String inline, List<
      */
     public Path run(String name, Path work, boolean cached, Map<String, String> environment, OutputStream log)
             throws IOException {
-        Path builder = BUILDERS.stream()
-                .flatMap(program -> Stream.of(
-                                environment.getOrDefault("PATH", "").split(":", -1))
-                        .filter(directory -> directory.startsWith("/"))
-                        .map(directory -> Path.of(directory, program)))
-                .filter(Files::isExecutable)
-                .findFirst()
+        ImageBuilder builder = ImageBuilder.find(BUILDERS, environment)
                 .orElseThrow(
                         () -> new ClusterException(
                                 ErrorCode.REFUSED,
                                 "cannot build the image " + name
                                         + ": none of buildah, podman and docker is installed. Install the package buildah, for example with 'sudo apt install buildah'"));
-        String tag = "localhost/" + name + ":stardust";
+        return run(builder, name, work, cached, log, () -> false);
+    }
+
+    /** Returns the name of a build's result in the builder's storage. */
+    static String tagOf(String name) {
+        return "localhost/" + name + ":stardust";
+    }
+
+    /** Builds the image with the given builder, and fails soon after {@code cancelled} has become true. */
+    public Path run(
+            ImageBuilder builder, String name, Path work, boolean cached, OutputStream log, BooleanSupplier cancelled)
+            throws IOException {
+        String tag = tagOf(name);
         Path archive = work.resolve("image.tar");
         List<String> build = new ArrayList<>(List.of("build", "--tag", tag));
-        if (!builder.endsWith("docker")) {
+        if (!builder.program().endsWith("docker")) {
             build.addAll(List.of("--format", "docker", "--layers")); // The OCI format has no HEALTHCHECK.
             // The cache of buildah 1.28 ignores the values of arguments in ENV steps.
             if (!cached && options.stream().anyMatch(option -> option.startsWith("--build-arg="))) {
@@ -62,35 +67,19 @@ public record ImageBuild(String context, String dockerfile, String inline, List<
         }
         build.addAll(options);
         build.add(context);
-        List<String> save = builder.endsWith("buildah")
+        List<String> save = builder.program().endsWith("buildah")
                 ? List.of("push", "--quiet", tag, "docker-archive:" + archive + ":" + tag)
                 : List.of("save", "--output", archive.toString(), tag);
         for (List<String> arguments : List.of(build, save)) {
-            int code = execute(builder, arguments, environment, log);
+            int code = builder.execute(arguments, log, cancelled);
             if (code != 0) {
                 throw new ClusterException(
                         ErrorCode.REFUSED,
-                        "cannot build the image " + name + ": '" + builder.getFileName() + " " + arguments.get(0)
-                                + "' exited with code " + code + ". Its output is above");
+                        "cannot build the image " + name + ": '"
+                                + builder.program().getFileName() + " " + arguments.get(0) + "' exited with code "
+                                + code + ". Its output is above");
             }
         }
         return archive;
-    }
-
-    private static int execute(Path builder, List<String> arguments, Map<String, String> environment, OutputStream log)
-            throws IOException {
-        ProcessBuilder command = new ProcessBuilder(Stream.concat(Stream.of(builder.toString()), arguments.stream())
-                        .toList())
-                .redirectErrorStream(true);
-        command.environment().clear();
-        command.environment().putAll(environment);
-        Process process = command.start();
-        process.getOutputStream().close();
-        try (InputStream output = process.getInputStream()) {
-            output.transferTo(log);
-            return process.onExit().join().exitValue();
-        } finally {
-            process.destroy();
-        }
     }
 }
