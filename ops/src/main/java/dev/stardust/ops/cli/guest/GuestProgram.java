@@ -20,7 +20,7 @@ import java.util.concurrent.ExecutionException;
 /** Runs the guest agent's binary as a command inside a VM, to pack or unpack files for {@code stardust cp}. */
 public final class GuestProgram implements AgentCommand.Program {
     /** In a process forked by the agent, this path is the agent's binary, wherever that is installed. */
-    static final String ITSELF = "/proc/self/exe";
+    public static final String ITSELF = "/proc/self/exe";
 
     private static final int BUFFER_BYTES = 256 << 10;
 

@@ -12,6 +12,7 @@ import dev.stardust.ops.cli.docker.http.Frames;
 import dev.stardust.ops.cli.docker.http.Json;
 import dev.stardust.ops.cli.docker.http.RawConnection;
 import dev.stardust.ops.cli.docker.state.Scope;
+import dev.stardust.ops.cli.guest.GuestProgram;
 import dev.stardust.ops.cli.terminal.GuestSessions;
 import dev.stardust.ops.cli.terminal.SessionClient;
 import java.io.ByteArrayOutputStream;
@@ -210,7 +211,7 @@ final class Execs {
         exchange.json(json);
     }
 
-    /** Runs the guest's own {@code ps}. */
+    /** Runs the guest's own {@code ps}, and omits the agent's helpers. */
     private void top(Exchange exchange) throws IOException {
         Container container = containers.require(exchange.name());
         container.requireRunning();
@@ -238,6 +239,7 @@ final class Execs {
                 "Processes",
                 lines.stream()
                         .skip(1)
+                        .filter(line -> !line.contains(GuestProgram.ITSELF))
                         .map(line -> line.strip().split(" +", titles.length))
                         .toList()));
     }

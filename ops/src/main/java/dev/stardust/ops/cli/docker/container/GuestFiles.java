@@ -13,6 +13,7 @@ import dev.stardust.ops.tools.copy.CopyException;
 import dev.stardust.ops.tools.copy.Source;
 import dev.stardust.ops.tools.copy.Target;
 import dev.stardust.vm.guest.agent.ArchiveEntry;
+import dev.stardust.vm.guest.agent.ArchiveRecord;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
@@ -69,7 +70,11 @@ record GuestFiles(ApiClient client, String vm) {
     ObjectNode stat(String path) throws IOException {
         ArchiveEntry entry;
         try (Source source = source(path, isDirectory(path))) {
-            entry = ArchiveEntry.of(source.next());
+            ArchiveRecord first = source.next();
+            if (first.type() != ArchiveRecord.ENTRY) {
+                source.finish();
+            }
+            entry = ArchiveEntry.of(first);
         } catch (CopyException e) {
             if (resolve(path).isThere()) {
                 throw e;

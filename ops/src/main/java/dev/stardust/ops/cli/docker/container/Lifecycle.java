@@ -15,10 +15,12 @@ import java.io.IOException;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Locale;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -27,6 +29,7 @@ final class Lifecycle {
     private static final Logger LOG = LoggerFactory.getLogger(Lifecycle.class);
     private static final int KILLED = 137;
     private static final int MAX_GRACE_S = 86_400;
+    private static final Pattern SYSTEM_ERROR = Pattern.compile(": [A-Z][a-z ]+$");
 
     /** A client's copy is several requests, which should share one boot of a stopped guest. */
     private static final Duration HOLD = Duration.ofSeconds(3);
@@ -76,11 +79,24 @@ final class Lifecycle {
                 while (!container.attachments.isEmpty()) {
                     Attachments.connect(client, container, container.attachments.remove(0));
                 }
-                client.ask(Vms.RELEASE, null, container.vm);
-                container.heldSince = null;
+                release(container);
             }
             relay.open();
         });
+    }
+
+    private static String inGoSpelling(String text) {
+        return SYSTEM_ERROR.matcher(text).replaceFirst(found -> found.group().toLowerCase(Locale.ROOT));
+    }
+
+    private void release(Container container) {
+        container.heldSince = null;
+        try {
+            client.ask(Vms.RELEASE, null, container.vm);
+        } catch (CliException e) {
+            // The docker command derives its exit code, 126 or 127, from Go's spelling of the system's error.
+            throw new DockerException(DockerException.of(e).status(), inGoSpelling(Causes.text(e)));
+        }
     }
 
     /** @param launch starts the container's command, and opens its ports */

@@ -1,0 +1,62 @@
+package dev.stardust.ops.cli.docker.container;
+
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.ops.apiclient.ApiClient;
+import dev.stardust.ops.cli.docker.image.Images;
+import dev.stardust.ops.cli.docker.state.Events;
+import dev.stardust.ops.cli.docker.state.Scope;
+import dev.stardust.ops.resource.Api;
+import dev.stardust.ops.resource.Tokens;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+
+/** The parts of a gateway that need no node. JSON is written with single quotes. */
+final class Fixture {
+    static final String IMAGE = "{'Entrypoint':['entry'],'Cmd':['serve'],'Env':['A=image','B=image'],'User':'app',"
+            + "'ExposedPorts':{'80/tcp':{},'53/udp':{}},'Volumes':{'/data':{}},'Labels':{'org.testcontainers':'true'}}";
+
+    final Scope scope;
+    final Containers containers;
+    final DockerNetworks networks;
+    final DockerVolumes volumes;
+
+    Fixture(Path directory) throws IOException {
+        scope = new Scope(
+                new ApiClient("127.0.0.1:1", ""),
+                new Tokens.Token("ci", "operator", "ci", null, null, null, null, null),
+                directory,
+                "01234567");
+        Events events = new Events();
+        containers = new Containers(scope, events);
+        networks = new DockerNetworks(scope, containers, events);
+        volumes = new DockerVolumes(scope, containers, events);
+    }
+
+    static ObjectNode json(String text) {
+        try {
+            return (ObjectNode) Api.JSON.readTree(text.replace('\'', '"'));
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    Container container(String fields) {
+        ObjectNode request = json("{" + fields + "}").put("Image", "app");
+        Container container = ContainerRequest.parse(request, new Images.Image("app", "sha256:0", json(IMAGE)), scope);
+        container.name = "web";
+        networks.join(container, request.at("/NetworkingConfig/EndpointsConfig"));
+        volumes.provideFor(container);
+        return container;
+    }
+
+    VmRequests.Request translate(String fields) throws IOException {
+        return translate(container(fields));
+    }
+
+    VmRequests.Request translate(Container container) throws IOException {
+        return new VmRequests(
+                        scope, new GuestDefaults(true, GuestDefaults.Isolation.auto, "700MiB", 60), networks, volumes)
+                .of(container, new HostAbilities(true, true, true), false);
+    }
+}
