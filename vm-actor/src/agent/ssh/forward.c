@@ -79,9 +79,7 @@ int forward_to_port(const char *host, const char *port) {
     }
     int first_error = 0;
     for (int i = 0; i < found.count; i++) {
-        /* Both families have the port at the same offset. */
-        in_port_t network_order = htons((uint16_t)number);
-        memcpy((char *)&found.each[i] + offsetof(struct sockaddr_in, sin_port), &network_order, sizeof network_order);
+        *port_of(&found.each[i]) = htons((uint16_t)number);
         int connection = connect_to(found.each[i].ss_family, &found.each[i], sizeof found.each[i]);
         if (connection >= 0) {
             setsockopt(connection, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));

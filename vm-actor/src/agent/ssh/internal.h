@@ -2,6 +2,7 @@
 #ifndef STARDUST_SSH_INTERNAL_H
 #define STARDUST_SSH_INTERNAL_H
 
+#include <netinet/in.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <sys/socket.h>
@@ -24,6 +25,9 @@ int sftp_serve(void);
 int scp_serve(const char *command);
 int forward_to_port(const char *host, const char *port);
 int forward_to_socket(const char *path);
+int tunnel_serve(void);
+/* Returns the port field of an IPv4 or IPv6 address. */
+in_port_t *port_of(struct sockaddr_storage *address);
 /* Finds the addresses of a literal, of a name in /etc/hosts, or of a name in the DNS. Their ports are 0. */
 void lookup_host(const char *host, struct addresses *found);
 

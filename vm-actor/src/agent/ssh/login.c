@@ -106,6 +106,9 @@ int ssh_command(const char *service, const char *typed_user, int count, char **a
     if (strcmp(service, "hold") == 0 && count == 0) {
         return hold();
     }
+    if (strcmp(service, "tunnel") == 0 && count == 0) {
+        return tunnel_serve();
+    }
     if (strcmp(service, "sftp") == 0 && count == 0) {
         return sftp_serve();
     }
@@ -116,6 +119,6 @@ int ssh_command(const char *service, const char *typed_user, int count, char **a
     if (strcmp(service, "connect") == 0 && (count == 1 || count == 2)) {
         return count == 1 ? forward_to_socket(arguments[0]) : forward_to_port(arguments[0], arguments[1]);
     }
-    fprintf(stderr, "usage: stardust-agent --ssh hold|sftp|shell|connect USER [ARGUMENT...]\n");
+    fprintf(stderr, "usage: stardust-agent --ssh hold|sftp|shell|connect|tunnel USER [ARGUMENT...]\n");
     return USAGE;
 }

@@ -21,6 +21,10 @@ static void add(struct addresses *found, const void *bytes, size_t length) {
     }
 }
 
+in_port_t *port_of(struct sockaddr_storage *address) {
+    return &((struct sockaddr_in *)address)->sin_port; /* Both families have it at the same offset. */
+}
+
 static void add_literal(struct addresses *found, const char *text) {
     struct in6_addr bytes;
     if (inet_pton(AF_INET, text, &bytes) == 1) {

@@ -12,9 +12,13 @@ import dev.stardust.chaos.Cli;
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.context.Jobs;
+import dev.stardust.ops.cli.guest.ApiAgentSessions;
 import dev.stardust.ops.cli.terminal.SessionClient;
 import dev.stardust.ops.resource.Vms;
+import dev.stardust.ops.tools.ssh.PortForward;
+import dev.stardust.ops.tools.ssh.PortForwarder;
 import java.io.ByteArrayOutputStream;
+import java.net.InetAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -36,6 +40,13 @@ record HeldStartChecks(ApiClient api, Cli cli, String fields) {
     private static final String COMMAND =
             "echo ran >>/runs; busybox seq 50000; cat file /run/file /scratch/file /data/file; busybox head -n 1; exit 7";
 
+    private static final String SERVER =
+            """
+            echo served >/index.html
+            until address=$(busybox ip -4 -o address show eth0 | busybox grep -o 'inet [0-9.]*'); do sleep 1; done
+            exec busybox httpd -f -h / -p ${address#inet }:80
+            """;
+
     /** @param whileHeld runs after the files have been copied, and must leave the guest held */
     void run(Path directory, Executable whileHeld) throws Throwable {
         create(
@@ -56,6 +67,7 @@ record HeldStartChecks(ApiClient api, Cli cli, String fields) {
         assertClientGetsAllOutput();
         api.ask(Vms.RELEASE, null, VM);
         assertFilesOfStoppedGuestAreReachable();
+        assertForwarderOutlivesTheRelease();
 
         create("typo", "labels: {}", "missing");
         assertRefused("cannot start missing", () -> api.ask(Vms.RELEASE, null, "typo"));
@@ -87,6 +99,16 @@ record HeldStartChecks(ApiClient api, Cli cli, String fields) {
 
         api.ask(Vms.START, null, VM);
         eventually(() -> assertEquals("ran\nwritten\nran\nwritten\n", shell("cat /runs /data/file")));
+    }
+
+    /** The server listens only on the guest's network address. */
+    private void assertForwarderOutlivesTheRelease() throws Exception {
+        create("site", "networks: [{}]", "sh", "-c", SERVER);
+        try (PortForwarder forwarder = new PortForwarder(new ApiAgentSessions(api, "site"), warning -> {})) {
+            int port = forwarder.listen(InetAddress.getLoopbackAddress(), new PortForward(0, 80));
+            api.ask(Vms.RELEASE, null, "site");
+            eventually(() -> assertEquals("served\n", Page.get(port)));
+        }
     }
 
     private void create(String name, String more, String... command) throws Exception {

@@ -40,7 +40,7 @@ class PortableHoldTest {
                 pair.awaitReady(VM);
             });
         } finally {
-            pair.cli().run("rm", "--force", VM, "typo");
+            pair.cli().run("rm", "--force", VM, "site", "typo");
             pair.cli().run("volume", "rm", "held");
         }
     }

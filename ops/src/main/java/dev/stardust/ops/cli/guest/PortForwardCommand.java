@@ -25,8 +25,8 @@ import picocli.CommandLine.Spec;
         mixinStandardHelpOptions = true,
         description = {
             "Forward local TCP ports to a running VM.",
-            "Connections go through the node's API to localhost in the guest, which needs the guest agent but no"
-                    + " network. They survive a migration. The command runs until you press Ctrl-C, the VM stops or"
+            "Connections go through the node's API to localhost in the guest, or else to its own address. The guest"
+                    + " needs the agent, but no network. They survive a migration. The command runs until you press Ctrl-C, the VM stops or"
                     + " your token is revoked."
         },
         footer = {"stardust port-forward web 8080:80", "stardust port-forward db 5432 :9187"})

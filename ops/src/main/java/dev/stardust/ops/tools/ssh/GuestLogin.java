@@ -15,8 +15,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 
 /**
- * A user's login in a VM, which owns the sessions of one SSH connection or port forwarder. It keeps one session open
- * that does nothing, so that even an idle connection notices a revoked token or a stopped VM. Thread-safe.
+ * A user's login in a VM, which owns the sessions of one SSH connection or port forwarder. It keeps one session open,
+ * so that even an idle connection notices a revoked token or a stopped VM. Thread-safe.
  */
 final class GuestLogin implements AutoCloseable {
     /** The node closes a session after a minute without requests. */
@@ -31,7 +31,8 @@ final class GuestLogin implements AutoCloseable {
     private final Lane.Scheduled keepAlive;
     private volatile boolean closed;
 
-    private GuestLogin(AgentSessions agent, String user) {
+    /** Creates a login without a session. The caller must open one, and keep it open. */
+    GuestLogin(AgentSessions agent, String user) {
         this.agent = agent;
         this.user = user;
         keepAlive = Background.shared()
@@ -43,13 +44,18 @@ final class GuestLogin implements AutoCloseable {
     static GuestLogin open(AgentSessions agent, String user) throws IOException {
         GuestLogin login = new GuestLogin(agent, user);
         try {
-            GuestStream held = login.openStream("hold", List.of());
-            Background.shared().run("ssh-login", () -> login.lost.complete(held.awaitExit()));
+            login.hold();
             return login;
         } catch (IOException e) {
             login.close();
             throw e;
         }
+    }
+
+    /** Opens a session that does nothing, and whose exit completes {@link #lost}. */
+    void hold() throws IOException {
+        GuestStream held = openStream("hold", List.of());
+        Background.shared().run("ssh-login", () -> lost.complete(held.awaitExit()));
     }
 
     /** Completes with the reason when the login no longer works. */
@@ -84,7 +90,7 @@ final class GuestLogin implements AutoCloseable {
         return openStream("connect", target);
     }
 
-    private GuestStream openStream(String service, List<String> arguments) throws IOException {
+    GuestStream openStream(String service, List<String> arguments) throws IOException {
         Session session = start(service, arguments, Map.of(), 0, 0);
         return GuestStream.open(session, (out, errors) -> copyOutput(session, out, errors), agent);
     }

@@ -3,6 +3,7 @@ package dev.stardust.ops.tools.ssh;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.ops.tools.copy.Pieces;
 import dev.stardust.ops.tools.ssh.AgentSessions.Session;
+import dev.stardust.ops.upgrade.OldAgents;
 import java.io.ByteArrayOutputStream;
 import java.io.EOFException;
 import java.io.IOException;
@@ -22,6 +23,7 @@ final class GuestStream implements AutoCloseable {
     private final Pieces received = new Pieces(false);
     private final InputStream in = received.input();
     private final CompletableFuture<String> exit = new CompletableFuture<>();
+    private volatile boolean unknownService;
 
     /** Copies a session's output until its process exits. */
     interface Output {
@@ -36,6 +38,13 @@ final class GuestStream implements AutoCloseable {
         }
     }
 
+    /** The guest's agent is too old for the service. */
+    static final class UnknownServiceException extends IOException {
+        UnknownServiceException(String message) {
+            super(message);
+        }
+    }
+
     private GuestStream(Session session) {
         this.session = session;
     }
@@ -47,7 +56,8 @@ final class GuestStream implements AutoCloseable {
         int first = stream.in.read();
         if (first != 0) {
             stream.close();
-            throw new IOException(first < 0 ? stream.awaitExit() : agent.explain("the agent's response is invalid"));
+            String why = first < 0 ? stream.awaitExit() : agent.explain("the agent's response is invalid");
+            throw stream.unknownService ? new UnknownServiceException(why) : new IOException(why);
         }
         return stream;
     }
@@ -57,6 +67,7 @@ final class GuestStream implements AutoCloseable {
         try {
             int code = output.copy(received, errors);
             String text = errors.toString(StandardCharsets.UTF_8).strip();
+            unknownService = OldAgents.lackedOption(text);
             String silent = "the connection's process exited with code " + code
                     + ". Run 'stardust ps' to see whether the VM has stopped";
             exit.complete(agent.explain(text.isEmpty() ? silent : text));
@@ -69,6 +80,10 @@ final class GuestStream implements AutoCloseable {
 
     Session session() {
         return session;
+    }
+
+    InputStream input() {
+        return in;
     }
 
     /** Copies the data from the guest's socket until the peer closes its direction. */
