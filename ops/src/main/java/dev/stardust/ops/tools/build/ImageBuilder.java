@@ -7,6 +7,7 @@ import java.io.InputStream;
 import java.io.OutputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -35,6 +36,14 @@ public record ImageBuilder(Path program, Map<String, String> environment) {
                 .filter(Files::isExecutable)
                 .findFirst()
                 .map(program -> new ImageBuilder(program, environment));
+    }
+
+    /** Returns this builder with the registry logins in a file, instead of those of its user. */
+    public ImageBuilder withLogins(Path file) {
+        Map<String, String> variables = new HashMap<>(environment);
+        variables.put("REGISTRY_AUTH_FILE", file.toString());
+        variables.remove("DOCKER_CONFIG"); // Buildah prefers it, and fails if it has no config.json.
+        return new ImageBuilder(program, variables);
     }
 
     /** Removes the result of a build from the builder's storage, if it is there, with the layers that only it uses. */

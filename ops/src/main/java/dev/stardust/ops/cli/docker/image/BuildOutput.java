@@ -20,6 +20,8 @@ final class BuildOutput extends OutputStream {
     /** The end of the output of a quiet build, which is shown only after a failure. */
     private final StringBuilder kept = new StringBuilder();
 
+    private boolean committed;
+
     /** @param bases the builder's source for each base image, by the image's name */
     BuildOutput(Messages messages, boolean quiet, String name, Map<String, String> bases) {
         this.bases = bases;
@@ -43,9 +45,13 @@ final class BuildOutput extends OutputStream {
         for (Map.Entry<String, String> base : bases.entrySet()) {
             text = text.replace("FROM " + base.getValue(), "FROM " + base.getKey());
         }
+        committed |= ofResult.matcher(text).matches();
+        if (ofResult.matcher(text).matches() || (committed && text.matches("(--> )?[0-9a-f]{11,64}\n"))) {
+            return;
+        }
         if (quiet) {
             kept.append(text).delete(0, Math.max(0, kept.length() - MAX_KEPT_CHARS));
-        } else if (!text.isEmpty() && !ofResult.matcher(text).matches()) {
+        } else if (!text.isEmpty()) {
             messages.print(text);
         }
     }

@@ -30,7 +30,7 @@ import java.util.Optional;
 record Builds(Scope scope, ImageCatalog catalog, ImageFiles files) {
     void build(Exchange exchange) throws IOException {
         BuildRequest request = BuildRequest.of(exchange);
-        ImageBuilder builder = files.builder()
+        ImageBuilder installed = files.builder()
                 .orElseThrow(
                         () -> new DockerException(
                                 500,
@@ -39,11 +39,9 @@ record Builds(Scope scope, ImageCatalog catalog, ImageFiles files) {
             BuildContext context =
                     BuildContext.unpack(exchange.input(), work.path().resolve("context"));
             String dockerfile = context.dockerfile(request.dockerfile());
+            ImageBuilder builder = installed.withLogins(logins(exchange, work.path()));
             List<String> options = new ArrayList<>(request.options());
-            options.addAll(List.of(
-                    "--force-rm",
-                    "--ignorefile=" + context.ignoreFile(),
-                    "--authfile=" + logins(exchange, work.path())));
+            options.addAll(List.of("--force-rm", "--ignorefile=" + context.ignoreFile()));
             Map<String, String> used = Dockerfile.images(dockerfile, request.arguments());
             Map<String, String> sources = new HashMap<>();
             for (String name : new HashSet<>(used.values())) {
