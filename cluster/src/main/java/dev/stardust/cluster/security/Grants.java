@@ -3,9 +3,11 @@ package dev.stardust.cluster.security;
 import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
+import java.util.BitSet;
 import java.util.List;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
@@ -75,6 +77,13 @@ public record Grants(
 
     public boolean allowsPort(int port) {
         return ports.stream().anyMatch(range -> first(range) <= port && port <= last(range));
+    }
+
+    /** Returns each granted port once. */
+    public IntStream allPorts() {
+        BitSet all = new BitSet();
+        ports.forEach(range -> all.set(first(range), last(range) + 1));
+        return all.stream();
     }
 
     public boolean allowsHost(String host) {

@@ -38,6 +38,10 @@ final class JsonSchemas {
                 "disconnected",
                 type("boolean")
                         .put("description", "whether to refuse a snapshot or bundle that has a network interface"));
+        fields.set(
+                "publishAll",
+                type("boolean")
+                        .put("description", "whether to publish each port that the image exposes on a free port"));
         ObjectNode service =
                 type("object").put("description", "the entry of a deployment whose settings a one-off VM gets");
         service.putObject("properties")
@@ -56,7 +60,7 @@ final class JsonSchemas {
 
         named.putObject("CloneNetworkSpec")
                 .put("type", "object")
-                .set("properties", fields.deepCopy().retain("networks", "ports", "aliases", "egress"));
+                .set("properties", fields.deepCopy().retain("networks", "ports", "publishAll", "aliases", "egress"));
         named.set("ErrorCode", oneOf(Stream.of(ErrorCode.values()).map(Enum::name)));
         ObjectNode error = named.putObject(ERROR).put("type", "object");
         error.withObjectProperty("properties").set("code", reference("ErrorCode"));

@@ -10,6 +10,7 @@ import java.util.Map;
  * @param secrets the host file or the cluster's secret for each file in /run/secrets, not its content
  * @param files the secret that is mounted at each path
  * @param readOnly whether the root file system is read-only
+ * @param exposedPorts the ports that its image exposes, such as {@code 80/tcp}
  * @param optionalDevices the setting of each optional device, such as {@code rng}
  * @param durability that of the VM's own disks
  * @param requestedHypervisor the hypervisor or runtime that the VM needs
@@ -32,6 +33,7 @@ public record VmSettings(
         String isoEntry,
         List<BootModule> modules,
         List<Network> networks,
+        List<String> exposedPorts,
         Map<String, String> optionalDevices,
         Boolean dedup,
         @OneOf({"local", "replicated"}) String durability,

@@ -24,6 +24,7 @@ import java.util.TreeSet;
  * @param live the VMs whose hosts can apply the change without a restart
  * @param purpose null for a request that is no more than a deploy of its file
  * @param ttlS the time to live of the standalone VMs that the request creates, or null
+ * @param offeredPorts the host ports from which the leader chooses those that new VMs have left open, best first
  */
 public record DeployOptions(
         boolean prune,
@@ -36,7 +37,8 @@ public record DeployOptions(
         List<DiskResize> resizes,
         Set<String> live,
         @JsonInclude(JsonInclude.Include.NON_NULL) Purpose purpose,
-        @JsonInclude(JsonInclude.Include.NON_NULL) Integer ttlS) {
+        @JsonInclude(JsonInclude.Include.NON_NULL) Integer ttlS,
+        @JsonInclude(JsonInclude.Include.NON_EMPTY) List<Integer> offeredPorts) {
     public enum Purpose {
         /** The request lists only some VMs of the current revision, whose images stay as they are. */
         PARTIAL,
@@ -54,7 +56,7 @@ public record DeployOptions(
     /** Options that neither prune VMs nor reset disks. */
     public static final DeployOptions CAREFUL = new DeployOptions(false, Set.of());
 
-    /** Options without a time to live. */
+    /** Options without a time to live and without free ports. */
     public DeployOptions(
             boolean prune,
             Set<String> freshDisks,
@@ -66,18 +68,30 @@ public record DeployOptions(
             List<DiskResize> resizes,
             Set<String> live,
             Purpose purpose) {
-        this(prune, freshDisks, back, update, revision, plan, scaled, resizes, live, purpose, null);
+        this(prune, freshDisks, back, update, revision, plan, scaled, resizes, live, purpose, null, null);
     }
 
     /** Returns the options that create standalone VMs with a time to live, which may be null. */
     public static DeployOptions expiring(Integer ttlS) {
-        return new DeployOptions(false, Set.of(), false, null, null, null, Set.of(), List.of(), Set.of(), null, ttlS);
+        return new DeployOptions(
+                false, Set.of(), false, null, null, null, Set.of(), List.of(), Set.of(), null, ttlS, null);
     }
 
     /** Returns a copy for {@link Purpose#HELD}. */
     public DeployOptions held() {
         return new DeployOptions(
-                prune, freshDisks, back, update, revision, plan, scaled, resizes, live, Purpose.HELD, ttlS);
+                prune,
+                freshDisks,
+                back,
+                update,
+                revision,
+                plan,
+                scaled,
+                resizes,
+                live,
+                Purpose.HELD,
+                ttlS,
+                offeredPorts);
     }
 
     /** Options without a revision or a rolling update. */
@@ -100,6 +114,12 @@ public record DeployOptions(
         scaled = scaled == null ? Set.of() : new TreeSet<>(scaled);
         resizes = resizes == null ? List.of() : List.copyOf(resizes);
         live = live == null ? Set.of() : new TreeSet<>(live);
+        offeredPorts = offeredPorts == null ? List.of() : List.copyOf(offeredPorts);
+    }
+
+    public DeployOptions offering(List<Integer> ports) {
+        return new DeployOptions(
+                prune, freshDisks, back, update, revision, plan, scaled, resizes, live, purpose, ttlS, ports);
     }
 
     public boolean partial() {

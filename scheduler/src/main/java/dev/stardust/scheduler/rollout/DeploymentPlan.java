@@ -7,6 +7,7 @@ import dev.stardust.cluster.kv.Op;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.scheduler.deploy.ApplicationPlan;
+import dev.stardust.scheduler.deploy.PortChoice;
 import dev.stardust.scheduler.deploy.Successors;
 import dev.stardust.scheduler.deploy.VolumePlan;
 import dev.stardust.scheduler.move.ExtraReplicas;
@@ -147,7 +148,8 @@ public final class DeploymentPlan {
      */
     public static DeploymentPlan of(
             ClusterState clusterState, String deployment, List<VmEntry> wanted, DeployOptions options) {
-        DeploymentDiff diff = DeploymentDiff.of(clusterState, deployment, wanted, options);
+        DeploymentDiff diff = DeploymentDiff.of(
+                clusterState, deployment, PortChoice.applied(clusterState, wanted, options.offeredPorts()), options);
         DeploymentPlan plan = new DeploymentPlan(clusterState, deployment, diff, options);
         List<Step> unplaced = diff.steps();
         ContainerRules.requireAdmissible(

@@ -5,9 +5,12 @@ import dev.stardust.vm.spec.network.PortForward;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.StandardProtocolFamily;
+import java.net.StandardSocketOptions;
 import java.nio.channels.DatagramChannel;
 import java.nio.channels.NetworkChannel;
 import java.nio.channels.ServerSocketChannel;
+import java.nio.channels.SocketChannel;
+import java.util.List;
 import java.util.Optional;
 
 /**
@@ -29,6 +32,25 @@ public enum BusyPorts {
         } catch (IOException e) {
             return Optional.of(e.getMessage());
         }
+    }
+
+    /**
+     * Whether a program uses a TCP port on any address, or with {@code udp} also the UDP port. The TCP socket shares its
+     * address and does not listen, so it does not disturb a VM that opens the port at the same time.
+     */
+    public static boolean isInUse(int port, boolean udp) {
+        // Outside Linux, a socket on all addresses does not conflict with one on loopback.
+        for (String address : List.of(PortForward.EVERYWHERE, PortForward.LOOPBACK)) {
+            try (SocketChannel probe = SocketChannel.open(StandardProtocolFamily.INET)) {
+                probe.setOption(StandardSocketOptions.SO_REUSEADDR, true).bind(new InetSocketAddress(address, port));
+                if (udp) {
+                    bindOnce(true, address, port);
+                }
+            } catch (IOException e) {
+                return true;
+            }
+        }
+        return false;
     }
 
     /** Opens a port, closes it again and returns its number. With the number 0, the kernel chooses a free port. */

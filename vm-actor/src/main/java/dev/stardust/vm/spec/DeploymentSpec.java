@@ -72,9 +72,18 @@ public record DeploymentSpec(
         return spec;
     }
 
+    /** Parses the JSON file that stands for a request for one new VM, which may ask for free ports. */
+    public static DeploymentSpec parseStandalone(String text, DeployOverrides overrides) {
+        FieldReader.Errors errors = new FieldReader.Errors("run.json", null);
+        DeploymentSpec spec =
+                read(errors, DocumentParser.parse("run.json", text), Map.of(), overrides, true, i -> "vms[" + i + "]");
+        errors.throwIfAny();
+        return spec;
+    }
+
     static DeploymentSpec read(
             FieldReader.Errors errors, YamlNode document, Map<String, Integer> counts, DeployOverrides overrides) {
-        return read(errors, document, counts, overrides, i -> "vms[" + i + "]");
+        return read(errors, document, counts, overrides, false, i -> "vms[" + i + "]");
     }
 
     private static DeploymentSpec read(
@@ -82,6 +91,7 @@ public record DeploymentSpec(
             YamlNode document,
             Map<String, Integer> counts,
             DeployOverrides overrides,
+            boolean allowsFreePorts,
             IntFunction<String> pathOfEntry) {
         Map<String, Integer> unused = new TreeMap<>(counts);
         FieldReader fields = new FieldReader(errors, "", document);
@@ -96,7 +106,13 @@ public record DeploymentSpec(
         Update update = Update.read(fields, Update.Field.OF_FILE);
         String network = fields.text("network", null, ClusterInterface.NETWORK, ClusterInterface.NETWORK_RULE);
         FileScope file = new FileScope(
-                name, fields.flag("prefix", false), network, spreads, fields.flag("recreate", false), overrides);
+                name,
+                fields.flag("prefix", false),
+                network,
+                spreads,
+                fields.flag("recreate", false),
+                allowsFreePorts,
+                overrides);
         Set<String> anonymous = fields.extension(VolumeScopes.ANONYMOUS_FIELD).stream()
                 .map(file.prefix::concat)
                 .collect(Collectors.toSet());
@@ -199,7 +215,7 @@ public record DeploymentSpec(
      */
     public static DeploymentSpec of(YamlNode document, IntFunction<String> pathOfEntry) {
         FieldReader.Errors errors = new FieldReader.Errors(document.at().file(), null);
-        DeploymentSpec spec = read(errors, document, Map.of(), DeployOverrides.NONE, pathOfEntry);
+        DeploymentSpec spec = read(errors, document, Map.of(), DeployOverrides.NONE, false, pathOfEntry);
         errors.throwIfAny();
         return spec;
     }

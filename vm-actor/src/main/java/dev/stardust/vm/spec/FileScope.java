@@ -1,6 +1,7 @@
 package dev.stardust.vm.spec;
 
 import dev.stardust.vm.spec.network.PortForward;
+import dev.stardust.vm.spec.network.PublishedPort;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
@@ -28,6 +29,9 @@ final class FileScope {
     /** The default of each VM's {@code recreate}. */
     final boolean recreate;
 
+    /** Whether a host port may be left to the scheduler. A deployment's ports must be the same in each deploy. */
+    final boolean allowsFreePorts;
+
     /** Null unless the deployment is a clone or a restored copy. */
     final CloneSettings cloned;
 
@@ -53,7 +57,9 @@ final class FileScope {
             String network,
             boolean spreads,
             boolean recreate,
+            boolean allowsFreePorts,
             DeployOverrides overrides) {
+        this.allowsFreePorts = allowsFreePorts;
         this.recreate = recreate;
         this.deployment = deployment;
         cloned = overrides.cloned();
@@ -71,8 +77,7 @@ final class FileScope {
         if (isConfined()) {
             return cloned.mapped(port);
         }
-        int hostPort = portOverrides.getOrDefault(port.hostPort(), port.hostPort());
-        return new PortForward(hostPort, port.guestPort(), port.address(), port.protocol());
+        return port.withHostPort(portOverrides.getOrDefault(port.hostPort(), port.hostPort()));
     }
 
     /** Returns the prefix of a volume. A copy has its own even of those that the file shares. */
@@ -105,7 +110,11 @@ final class FileScope {
     }
 
     /** Notes that an entry publishes a port. VMs with NAT may repeat a port, because they can run on different hosts. */
-    void publish(FieldReader vm, String port, boolean clusterWide) {
+    void publish(FieldReader vm, PublishedPort published, boolean clusterWide) {
+        if (published.port().wantsFreePort()) {
+            return;
+        }
+        String port = published.key();
         Publisher first = publishers.putIfAbsent(port, new Publisher(vm.path("ports"), clusterWide));
         if (first != null && (clusterWide || first.clusterWide())) {
             vm.error("ports", "port " + port + " is already published by " + first.path() + ": choose another port");

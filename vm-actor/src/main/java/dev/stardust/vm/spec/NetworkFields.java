@@ -16,7 +16,6 @@ import java.util.stream.Stream;
 
 /** Parses the fields {@code networks}, {@code ports}, {@code aliases} and {@code egress} of a VM in a deployment file. */
 final class NetworkFields {
-    private static final int MAX_PORTS = 16;
     private static final int MAX_ENTRIES = 16;
     private static final int MAX_ALIASES = 16;
     private static final int MAX_EGRESS_RULES = 64;
@@ -90,7 +89,7 @@ final class NetworkFields {
                 vm.error("dns", "a VM on a cluster network needs the cluster's name server, so it cannot have others");
             }
             clusterPorts.addAll(ports);
-            clusterPorts.forEach(port -> file.publish(vm, port.key(), true));
+            clusterPorts.forEach(port -> file.publish(vm, port, true));
             List<String> names = Stream.concat(
                             replicated && !entry.isEmpty() ? Stream.of(entry) : Stream.empty(), aliases.stream())
                     .distinct()
@@ -199,7 +198,7 @@ final class NetworkFields {
                     "replicas cannot share this value with NAT: put them on a cluster network with 'network: NAME', or"
                             + " list the VMs separately instead of using 'count'");
         }
-        ports.forEach(port -> file.publish(in, port.key(), false));
+        ports.forEach(port -> file.publish(in, port, false));
         return ports.stream().map(PublishedPort::port).toList(); // NAT always publishes in host mode.
     }
 
@@ -209,7 +208,7 @@ final class NetworkFields {
 
     private List<PublishedPort> ports(FieldReader in) {
         List<PublishedPort> ports = new ArrayList<>();
-        List<YamlNode> nodes = in.list("ports", MAX_PORTS);
+        List<YamlNode> nodes = in.list("ports", VmLimits.MAX_PORTS);
         for (int i = 0; i < nodes.size(); i++) {
             try {
                 PublishedPort.parse(portText(in, i, nodes.get(i))).stream()
@@ -219,9 +218,17 @@ final class NetworkFields {
                 in.error("ports", e.getMessage());
             }
         }
-        if (ports.size() > MAX_PORTS) {
-            in.error("ports", "expected at most " + MAX_PORTS + " ports, got " + ports.size());
+        if (ports.size() > VmLimits.MAX_PORTS) {
+            in.error("ports", "expected at most " + VmLimits.MAX_PORTS + " ports, got " + ports.size());
         }
+        ports.stream()
+                .map(PublishedPort::port)
+                .filter(port -> port.wantsFreePort() && !file.allowsFreePorts)
+                .findFirst()
+                .ifPresent(port -> in.error(
+                        "ports",
+                        "only 'run' and 'clone' choose a free host port: write HOST_PORT:GUEST_PORT, like 8080:"
+                                + port.guestPort()));
         return ports;
     }
 

@@ -9,6 +9,9 @@ public final class VmLimits {
     public static final int MAX_DISKS = 8;
     public static final int MAX_NETWORKS = 4;
 
+    /** The ports in one list of published ports. */
+    public static final int MAX_PORTS = 16;
+
     /** The limit for volumes and host directories together. */
     public static final int MAX_MOUNTS = 16;
 

@@ -20,6 +20,7 @@ import dev.stardust.vm.spec.network.ClusterInterface;
 import dev.stardust.vm.spec.network.GuestNic;
 import dev.stardust.vm.spec.network.NicSpec;
 import dev.stardust.vm.spec.network.PortForward;
+import dev.stardust.vm.spec.network.PublishedPort;
 import dev.stardust.vm.state.StartSource.Restore;
 import java.util.List;
 import java.util.Map;
@@ -208,6 +209,26 @@ public record ResolvedSpec(
         /** Returns a copy with other settings for the cluster network. */
         public Nic joining(ClusterInterface other) {
             return new Nic(bridge, mac, mtu, limitMbits, ports, address, other);
+        }
+
+        /** Returns the published ports, with NAT or on the cluster network. */
+        public List<PublishedPort> published() {
+            return cluster != null
+                    ? cluster.ports()
+                    : ports.stream().map(port -> new PublishedPort(port, true)).toList();
+        }
+
+        /** Returns a copy with other {@link #published} ports. */
+        public Nic publishing(List<PublishedPort> others) {
+            return cluster != null
+                    ? joining(cluster.withPorts(others))
+                    : new Nic(
+                            bridge,
+                            mac,
+                            mtu,
+                            limitMbits,
+                            others.stream().map(PublishedPort::port).toList(),
+                            address);
         }
 
         /** Returns a similar interface for another VM, without this one's addresses and forwarded ports. */
@@ -444,6 +465,14 @@ public record ResolvedSpec(
     /** Returns the host ports that are forwarded to the VM. */
     public List<PortForward> hostPorts() {
         return networks.stream().flatMap(nic -> nic.ports().stream()).toList();
+    }
+
+    /** Returns the published ports of all interfaces, also those on the cluster network. */
+    public List<PortForward> publishedPorts() {
+        return networks.stream()
+                .flatMap(nic -> nic.published().stream())
+                .map(PublishedPort::port)
+                .toList();
     }
 
     /** Returns the names in the guest's {@code /etc/hosts} that stand for its current host. */

@@ -39,6 +39,7 @@ import java.util.function.UnaryOperator;
  * @param drift the fields that {@code update} or {@code device} changed since the VM was created or deployed, or null
  * @param replicaGroup the name of the VM's entry in the deployment file, with the deployment's prefix; null for a
  *     standalone VM, or if Stardust 0.3 or earlier wrote the entry
+ * @param exposedPorts the {@link ExposedPorts} of the image that the VM or its original was created from, or null
  * @param oneOffOf the deployment for which {@code deployment run} has created this standalone VM, or null
  */
 public record VmEntry(
@@ -56,8 +57,10 @@ public record VmEntry(
         VmRevision revision,
         List<String> drift,
         @JsonInclude(JsonInclude.Include.NON_NULL) String replicaGroup,
+        @JsonInclude(JsonInclude.Include.NON_NULL) List<String> exposedPorts,
         @JsonInclude(JsonInclude.Include.NON_NULL) String oneOffOf) {
     public VmEntry {
+        exposedPorts = ExposedPorts.valid(exposedPorts);
         drift = drift == null || drift.isEmpty() ? null : List.copyOf(new TreeSet<>(drift));
     }
 
@@ -424,6 +427,7 @@ public record VmEntry(
                 .revision(revision)
                 .drift(drift)
                 .replicaGroup(replicaGroup)
+                .exposedPorts(exposedPorts)
                 .oneOffOf(oneOffOf);
     }
 
@@ -443,6 +447,7 @@ public record VmEntry(
         private VmRevision revision;
         private List<String> drift;
         private String replicaGroup;
+        private List<String> exposedPorts;
         private String oneOffOf;
 
         private Builder() {}
@@ -517,6 +522,11 @@ public record VmEntry(
             return this;
         }
 
+        public Builder exposedPorts(List<String> value) {
+            exposedPorts = value;
+            return this;
+        }
+
         public Builder oneOffOf(String value) {
             oneOffOf = value;
             return this;
@@ -538,6 +548,7 @@ public record VmEntry(
                     revision,
                     drift,
                     replicaGroup,
+                    exposedPorts,
                     oneOffOf);
         }
     }

@@ -269,6 +269,13 @@ public final class VmIndex {
         return members(onCluster ? Table.CLUSTER_PORTS : Table.NAT_PORTS, port).keySet();
     }
 
+    /** Whether any VM has this host port, with any protocol and on any host. A stopped VM counts too. */
+    public boolean isPublished(int port) {
+        return Stream.of(Integer.toString(port), port + "/udp")
+                .anyMatch(key -> !publishersOf(key, true).isEmpty()
+                        || !publishersOf(key, false).isEmpty());
+    }
+
     boolean hasAddress(int address) {
         return members(Table.ADDRESSES, "").containsKey(Integer.toString(address));
     }

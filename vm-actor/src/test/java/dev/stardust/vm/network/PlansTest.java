@@ -86,14 +86,19 @@ class PlansTest {
         }
         for (String wrong : List.of(
                 "",
-                "80",
-                "0:80",
+                "0",
+                "80:0",
+                "80:",
+                "65536",
+                "82-80",
+                "0-1:80-81",
+                "::80",
                 "80:65536",
                 ":80:80",
                 "localhost:80:80",
                 "1.2.3:80:80",
                 "1.2.3.256:80:80",
-                "127.0.0.1::80",
+                "[::1]::80",
                 "[::]:80:80",
                 "::1:80:80",
                 "80:80/",
@@ -166,7 +171,9 @@ class PlansTest {
         assertThrows(IllegalArgumentException.class, () -> new NicSpec(null, null, 67, List.of()));
         List<PortForward> ports = List.of(new PortForward(80, 80));
         assertThrows(IllegalArgumentException.class, () -> new NicSpec("br0", null, 1500, ports));
-        assertThrows(IllegalArgumentException.class, () -> new PortForward(0, 80));
+        assertThrows(IllegalArgumentException.class, () -> new PortForward(-1, 80));
+        assertThrows(
+                IllegalArgumentException.class, () -> new NicSpec(null, null, 1500, List.of(new PortForward(0, 80))));
         assertThrows(IllegalArgumentException.class, () -> new PortForward(80, 65_536));
     }
 

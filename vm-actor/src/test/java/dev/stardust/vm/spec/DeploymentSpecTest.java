@@ -312,7 +312,11 @@ class DeploymentSpecTest {
             {"mtu: 575", "576 to 9000"},
             {"limit: 100", "like 100Mbit, got"},
             {"limit: 0Mbit", "like 100Mbit, got"},
-            {"ports: [80]", "like 8080:80 or 8000-8003:80-83, got '80'"},
+            {"ports: [80]", "only 'run' and 'clone' choose a free host port: write HOST_PORT:GUEST_PORT, like 8080:80"},
+            {
+                "ports: [http]",
+                "like 8080:80 or 8000-8003:80-83, or [ADDRESS::]GUEST_PORT[/udp] for a free host port, got 'http'"
+            },
             {"ports: [80:65536]", "expected the same number of host and guest ports"},
             {"ports: [80-82:80-81]", "expected the same number of host and guest ports"},
             {"ports: [82-80:82-80]", "expected the same number of host and guest ports"},

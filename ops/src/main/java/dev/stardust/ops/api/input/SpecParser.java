@@ -23,7 +23,7 @@ public final class SpecParser {
         ObjectNode file = JsonNodeFactory.instance.objectNode().put("name", "run");
         file.putArray("vms").add(vm);
         try {
-            DeploymentSpec spec = DeploymentSpec.parse("run.json", file.toString(), Map.of(), overrides);
+            DeploymentSpec spec = DeploymentSpec.parseStandalone(file.toString(), overrides);
             if (spec.vms().stream().anyMatch(each -> each.extras().usesNfs())) {
                 throw new ClusterException(
                         ErrorCode.USAGE,

@@ -171,12 +171,10 @@ public final class SpecRights {
             } else if (nic.bridge() != null && !grants.bridges().contains(nic.bridge())) {
                 missing.add("the bridge " + nic.bridge() + " (--allow-bridge)");
             }
-            Stream.concat(
-                            nic.ports().stream(),
-                            nic.cluster() == null
-                                    ? Stream.empty()
-                                    : nic.cluster().ports().stream().map(PublishedPort::port))
-                    .filter(port -> !grants.allowsPort(port.hostPort()))
+            nic.published().stream()
+                    .map(PublishedPort::port)
+                    // The scheduler is offered only granted ports to choose from.
+                    .filter(port -> !port.wantsFreePort() && !grants.allowsPort(port.hostPort()))
                     .forEach(port -> missing.add("the host port " + port.hostPort() + " (--allow-ports)"));
         }
         if (!vm.hypervisor().driver().has(Capability.BOOTS_KERNEL) && !grants.containers()) {

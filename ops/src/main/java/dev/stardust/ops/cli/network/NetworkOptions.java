@@ -22,10 +22,16 @@ public final class NetworkOptions {
 
     @Option(
             names = {"-p", "--publish"},
-            paramLabel = "HOST:GUEST",
+            paramLabel = "[HOST:]GUEST",
             description =
-                    "Forward a host port to a guest port, such as 8080:80. On a cluster network, the port answers on every host; append ,mode=host to publish it only on the VM's host. Repeatable.")
+                    "Forward a host port to a guest port, such as 8080:80. Without a host port, as in 80, choose a free one on 127.0.0.1; 0.0.0.0::80 opens it on all addresses. On a cluster network, the port answers on every host; append ,mode=host to publish it only on the VM's host. Repeatable.")
     private List<String> ports = List.of();
+
+    @Option(
+            names = {"-P", "--publish-all"},
+            description =
+                    "Publish each port that the image exposes on a free port of 127.0.0.1. With 'run', must come before IMAGE.")
+    private boolean publishAll;
 
     @Option(
             names = "--network-alias",
@@ -51,6 +57,12 @@ public final class NetworkOptions {
         List<Map<String, Object>> all = networks(networks, ports, ofImage);
         if (!all.isEmpty()) {
             fields.put("networks", all);
+        }
+        if (publishAll && disconnected()) {
+            throw new CliException(CliException.USAGE, "--net none cannot be combined with -P");
+        }
+        if (publishAll) {
+            fields.put("publishAll", true);
         }
         if (!aliases.isEmpty()) {
             fields.put("aliases", aliases);

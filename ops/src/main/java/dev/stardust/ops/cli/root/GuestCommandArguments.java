@@ -30,6 +30,8 @@ final class GuestCommandArguments {
             "--dedup",
             "--durability",
             "--restart-from",
+            "-P",
+            "--publish-all",
             "--network-alias",
             "--egress",
             BundleDeclarations.OPTION);

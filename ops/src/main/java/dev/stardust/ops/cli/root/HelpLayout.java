@@ -54,7 +54,9 @@ final class HelpLayout {
             new Group(
                     "Storage options",
                     "--volume --disk --disk-size --cd --tmpfs --read-only --secret --dedup --durability"),
-            new Group("Network options", "--net --publish --network-alias --egress --hostname --add-host --dns"),
+            new Group(
+                    "Network options",
+                    "--net --publish --publish-all --network-alias --egress --hostname --add-host --dns"),
             new Group(
                     "Boot options", "--kernel --initrd --cmdline --module --boot --iso-boot --iso-entry --secure-boot"),
             new Group(

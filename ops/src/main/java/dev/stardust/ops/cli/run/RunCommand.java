@@ -462,7 +462,7 @@ public final class RunCommand implements Callable<Integer> {
             if (ofImage.detached()) {
                 result.vms().forEach(vm -> out.println(vm.name()));
             } else {
-                PsCommand.table(result.vms()).print(out);
+                PsCommand.table(result).print(out);
             }
         });
     }

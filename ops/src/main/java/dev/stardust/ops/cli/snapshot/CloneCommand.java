@@ -31,7 +31,7 @@ import picocli.CommandLine.Parameters;
         mixinStandardHelpOptions = true,
         description = {"Start copies of a running VM or a snapshot.", "Each clone resumes from the same point in time."
         },
-        footer = {"stardust clone web --count 3", "stardust clone web --name canary -p 8081:80"})
+        footer = {"stardust clone web --count 3 -p 80", "stardust clone web --name canary -p 8081:80"})
 public final class CloneCommand extends ResultCommand<Plan> {
     @Parameters(paramLabel = "VM|SNAPSHOT", description = "Name of a VM or a snapshot.")
     private String of;
@@ -99,6 +99,6 @@ public final class CloneCommand extends ResultCommand<Plan> {
 
     @Override
     protected void show(PrintWriter out, Plan plan) {
-        PsCommand.table(plan.vms()).print(out);
+        PsCommand.table(plan).print(out);
     }
 }

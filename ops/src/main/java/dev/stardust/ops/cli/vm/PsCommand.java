@@ -6,6 +6,8 @@ import dev.stardust.ops.cli.context.Units;
 import dev.stardust.ops.cli.support.ResultCommand;
 import dev.stardust.ops.cli.support.StoppedStates;
 import dev.stardust.ops.cli.support.TextTable;
+import dev.stardust.ops.resource.Deployments.Plan;
+import dev.stardust.ops.resource.Deployments.PublishedPort;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.resource.Vms.Vm;
 import java.io.PrintWriter;
@@ -17,6 +19,7 @@ import java.util.Objects;
 import java.util.TreeSet;
 import java.util.function.BiPredicate;
 import java.util.function.Predicate;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -93,21 +96,45 @@ public final class PsCommand extends ResultCommand<Vm[]> {
     }
 
     public static TextTable table(List<Vm> vms) {
+        return table(vms, Map.of());
+    }
+
+    /** Returns the table of the VMs that a request has started, with their published ports. */
+    public static TextTable table(Plan started) {
+        return table(
+                started.vms(),
+                Stream.ofNullable(started.ports())
+                        .flatMap(List::stream)
+                        .collect(Collectors.groupingBy(
+                                PublishedPort::service,
+                                Collectors.mapping(PsCommand::mapping, Collectors.joining(", ")))));
+    }
+
+    private static String mapping(PublishedPort port) {
+        return (port.address() == null ? "" : port.address() + ":") + port.hostPort() + "->" + port.guestPort() + "/"
+                + port.protocol();
+    }
+
+    private static TextTable table(List<Vm> vms, Map<String, String> portsByVm) {
         // The column appears only while it adds something to the state.
         boolean busy = vms.stream()
                 .anyMatch(vm -> vm.operation() != null && !vm.operation().equals(vm.state()));
         boolean addressed = vms.stream().anyMatch(vm -> vm.address() != null);
-        TextTable table = new TextTable(
-                Stream.of("NAME", "STATE", "HOST", "EPOCH", "MEMORY", "UPTIME", "ADDRESS", "OPERATION", "REASON")
-                        .filter(column -> addressed || !column.equals("ADDRESS"))
-                        .filter(column -> busy || !column.equals("OPERATION"))
-                        .toArray(String[]::new));
+        TextTable table = new TextTable(Stream.of(
+                        "NAME", "STATE", "HOST", "EPOCH", "MEMORY", "UPTIME", "ADDRESS", "PORTS", "OPERATION", "REASON")
+                .filter(column -> addressed || !column.equals("ADDRESS"))
+                .filter(column -> !portsByVm.isEmpty() || !column.equals("PORTS"))
+                .filter(column -> busy || !column.equals("OPERATION"))
+                .toArray(String[]::new));
         for (Vm vm : vms) {
             String uptime = vm.state().equals("running") && vm.uptimeMs() != null ? Units.duration(vm.uptimeMs()) : "";
             List<Object> row = new ArrayList<>(
                     Arrays.asList(vm.name(), state(vm), vm.host(), vm.epoch(), vm.memoryMib() + " MiB", uptime));
             if (addressed) {
                 row.add(vm.address());
+            }
+            if (!portsByVm.isEmpty()) {
+                row.add(portsByVm.getOrDefault(vm.name(), ""));
             }
             if (busy) {
                 row.add(Objects.requireNonNullElse(vm.operation(), ""));

@@ -37,6 +37,7 @@ import dev.stardust.vm.host.HostActor;
 import dev.stardust.vm.host.LogOutput;
 import dev.stardust.vm.host.MemoryRequest;
 import dev.stardust.vm.host.NetworkRequest;
+import dev.stardust.vm.host.PortCheck;
 import dev.stardust.vm.host.Reconfigure;
 import dev.stardust.vm.host.ResetVm;
 import dev.stardust.vm.host.SecretCheck;
@@ -77,6 +78,8 @@ public final class NodeWireTypes {
                 .register("host.look-at-devices", 1, GuestRequest.GetDevices.class)
                 .register("host.network-request", 1, NetworkRequest.class)
                 .register("host.network-response", 1, NetworkRequest.Response.class)
+                .register("host.check-ports", 1, PortCheck.class)
+                .register("host.busy-ports", 1, PortCheck.Busy.class)
                 .register("host.check-secrets", 1, SecretCheck.class)
                 .register("host.devices", 1, DeviceReports.class)
                 .register("host.set-balloon", 1, HostActor.SetBalloon.class)

@@ -193,18 +193,12 @@ public final class CloneOverrides {
         IntStream preferred = IntStream.range(0, PORTS).map(step -> FIRST_PORT + Math.floorMod(start + step, PORTS));
         return IntStream.concat(preferred, IntStream.range(1 << 10, 1 << 16))
                 .filter(port -> caller.isAdministrator() || caller.grants().allowsPort(port))
-                .filter(port -> !taken.contains(port) && !isPublished(state, port) && canListen(port))
+                .filter(port -> !taken.contains(port) && !state.index().isPublished(port) && canListen(port))
                 .findFirst()
                 .orElseThrow(
                         () -> new ClusterException(
                                 ErrorCode.REFUSED,
                                 "no port that this token may use is free for the clone: ask an administrator for a token with more ports (--allow-ports)"));
-    }
-
-    private static boolean isPublished(ClusterState state, int port) {
-        return Stream.of(Integer.toString(port), port + "/udp")
-                .anyMatch(key -> !state.index().publishersOf(key, true).isEmpty()
-                        || !state.index().publishersOf(key, false).isEmpty());
     }
 
     private static boolean canListen(int port) {

@@ -20,7 +20,8 @@ import java.util.stream.Stream;
 
 /** Completes the network fields of a request for a copy of a VM, so that the request needs to name only what differs. */
 public final class CopyNetworks {
-    private static final Set<String> FIELDS = Set.of("networks", "ports", "aliases", "egress");
+    private static final String PUBLISH_ALL = "publishAll";
+    private static final Set<String> FIELDS = Set.of("networks", "ports", PUBLISH_ALL, "aliases", "egress");
 
     private CopyNetworks() {}
 
@@ -37,15 +38,25 @@ public final class CopyNetworks {
                     || !given.properties().stream().allMatch(field -> FIELDS.contains(field.getKey()))) {
                 throw new ClusterException(
                         ErrorCode.USAGE,
-                        "'network' must be an object with any of the fields networks, ports, aliases and egress");
+                        "'network' must be an object with any of the fields networks, ports, publishAll, aliases and egress");
             }
             vm.setAll(given.deepCopy());
+            vm.remove(PUBLISH_ALL);
         }
         complete(state, vm, source.spec());
         List<ResolvedSpec.Nic> nics =
                 source.networksOfCopy(SpecParser.parseOne(vm).vms().get(0));
         requireOwnName(state, name, nics);
         return nics;
+    }
+
+    /** Returns whether the fields of a request, which may be null, ask for all exposed ports. */
+    public static boolean publishesAll(JsonNode fields) {
+        JsonNode value = fields == null ? null : fields.get(PUBLISH_ALL);
+        if (value != null && !value.isNull() && !value.isBoolean()) {
+            throw new ClusterException(ErrorCode.USAGE, PUBLISH_ALL + ": expected true or false");
+        }
+        return value != null && value.asBoolean();
     }
 
     /** Refuses a copy whose own name already leads clients to another VM, unless the request has that name as an alias. */
@@ -75,6 +86,9 @@ public final class CopyNetworks {
     /** Adds the interfaces and their settings that the request omits. */
     static void complete(ClusterState state, ObjectNode vm, ResolvedSpec saved) {
         saved.clusterInterface().ifPresent(cluster -> completeCluster(state, vm, saved, cluster));
+        if (vm.has("ports") && !vm.has("networks") && !saved.networks().isEmpty()) {
+            vm.putArray("networks").addObject(); // The ports need the original's MTU and limit.
+        }
         JsonNode first = vm.path("networks").path(0);
         if (!saved.networks().isEmpty() && first.path("type").asText("nat").equals("nat")) {
             inherit(first, saved.networks().get(0), !first.has("type") && !first.has("limit"));

@@ -16,6 +16,7 @@ import dev.stardust.vm.spec.DeploymentSpec;
 import dev.stardust.vm.spec.JobSchedule;
 import dev.stardust.vm.state.ClusterState;
 import dev.stardust.vm.state.CpuBaseline;
+import dev.stardust.vm.state.ExposedPorts;
 import dev.stardust.vm.state.HostEntry;
 import dev.stardust.vm.state.Kind;
 import dev.stardust.vm.state.ResolvedSpec;
@@ -189,17 +190,20 @@ public record SpecResolver(
                             List<VmEntry> unsized = spec.vms().stream()
                                     .map(vm -> SecretReferences.resolved(CpuBaseline.over(vm, state), state))
                                     .map(vm -> VmEntry.of(
-                                            vm,
-                                            moment == null
-                                                    ? ResolvedSpec.of(vm, images.seenBy(vm, state), disks)
-                                                    : moment.begin(vm),
-                                            deployment,
-                                            hostName.isEmpty()
-                                                            && !vm.extras()
-                                                                    .folders()
-                                                                    .isEmpty()
-                                                    ? here
-                                                    : hostName))
+                                                    vm,
+                                                    moment == null
+                                                            ? ResolvedSpec.of(vm, images.seenBy(vm, state), disks)
+                                                            : moment.begin(vm),
+                                                    deployment,
+                                                    hostName.isEmpty()
+                                                                    && !vm.extras()
+                                                                            .folders()
+                                                                            .isEmpty()
+                                                            ? here
+                                                            : hostName)
+                                            .toBuilder()
+                                            .exposedPorts(ExposedPorts.ofImage(vm, images.seenBy(vm, state)))
+                                            .build())
                                     .toList();
                             OwnVolumes volumes = new OwnVolumes(state, spec, unsized);
                             List<VmEntry> entries = DockerVolumeSizes.applied(

@@ -31,6 +31,7 @@ import dev.stardust.vm.spec.RunPolicy;
 import dev.stardust.vm.state.ClusterState;
 import dev.stardust.vm.state.DeploymentStatus;
 import dev.stardust.vm.state.ExpiryEntry;
+import dev.stardust.vm.state.ExposedPorts;
 import dev.stardust.vm.state.HostEntry;
 import dev.stardust.vm.state.Kind;
 import dev.stardust.vm.state.Revision;
@@ -72,7 +73,7 @@ public record VmStarter(
     }
 
     /**
-     * Runs one VM. The request has the fields of an entry of {@code vms}, plus {@code host}, {@code remove}, {@code hold}, {@code ttlS} and {@code disconnected}. With {@code service}, it is a {@link OneOffVm}.
+     * Runs one VM. The request has the fields of an entry of {@code vms}, plus {@code host}, {@code remove}, {@code hold}, {@code ttlS}, {@code publishAll} and {@code disconnected}. With {@code service}, it is a {@link OneOffVm}.
      *
      * @param moment an unregistered snapshot to start from, or null
      */
@@ -159,6 +160,11 @@ public record VmStarter(
 
     private CompletionStage<Plan> run(
             ObjectNode vm, String host, boolean passes, DeployOptions options, SnapshotEntry moment, Job job) {
+        boolean publishesAll = CopyNetworks.publishesAll(vm);
+        vm.remove("publishAll");
+        if (publishesAll && !vm.has("base") && !vm.has("networks") && !vm.has("ports")) {
+            vm.putArray("networks").addObject(); // As for 'ports', the VM gets the default interface.
+        }
         DeploymentSpec spec = SpecParser.parseOne(
                 vm, DeployOverrides.NONE.withNetwork(job.caller().defaultNetwork()));
         if (spec.vms().get(0).rules().schedule() != null) {
@@ -193,16 +199,22 @@ public record VmStarter(
                             wanted.vms().stream()
                                     .map(entry -> passes ? entry.thatPasses() : entry)
                                     .map(entry -> source == null ? entry : source.inheritedBy(entry, vm::has))
+                                    .map(entry -> publishesAll ? ExposedPorts.published(entry) : entry)
                                     .toList());
                 })
-                .thenCompose(wanted -> submit("", wanted, options, job::partial));
+                .thenCompose(wanted -> create(wanted, options, job));
+    }
+
+    private CompletionStage<Plan> create(Resolved wanted, DeployOptions options, Job job) {
+        return PortOffer.addedTo(options, wanted, job.caller(), hostClient.get())
+                .thenCompose(offering -> submit("", wanted, offering, job::partial));
     }
 
     /** Starts or recreates individual VMs without deploying a file. */
     public CompletionStage<Plan> start(ClusterState state, List<VmEntry> wanted, DeployOptions options, Job job) {
         wanted.forEach(vm -> SpecRights.require(job.caller(), vm));
         if (!options.back()) {
-            return submit("", new Resolved(state, wanted), options, job::partial);
+            return create(new Resolved(state, wanted), options, job);
         }
         return CompletableFuture.supplyAsync(
                         () -> wanted.stream()

@@ -14,6 +14,7 @@ import dev.stardust.scheduler.snapshot.SnapshotCoordinator;
 import dev.stardust.vm.spec.SnapshotOptions;
 import dev.stardust.vm.state.ClusterState;
 import dev.stardust.vm.state.ExpiryEntry;
+import dev.stardust.vm.state.ExposedPorts;
 import dev.stardust.vm.state.Kind;
 import dev.stardust.vm.state.ResolvedSpec;
 import dev.stardust.vm.state.SnapshotEntry;
@@ -26,6 +27,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Supplier;
+import java.util.function.UnaryOperator;
 
 /** Starts new VMs as clones of a snapshot, or of the current state of another VM. */
 public record VmCloner(Supplier<StateCache> stateCache, Supplier<SnapshotCoordinator> snapshots, VmStarter starter) {
@@ -44,6 +46,11 @@ public record VmCloner(Supplier<StateCache> stateCache, Supplier<SnapshotCoordin
             SnapshotEntry snapshot = state.all(Kind.SNAPSHOTS).get(request.of());
             // Invalid options are refused before the VM is paused.
             Map<String, List<ResolvedSpec.Nic>> networks = networks(state, request, snapshot);
+            UnaryOperator<VmEntry> published =
+                    CopyNetworks.publishesAll(request.network()) ? ExposedPorts::published : UnaryOperator.identity();
+            if (snapshot == null) {
+                var unused = published.apply(state.vms().get(request.of()));
+            }
             CompletionStage<SnapshotEntry> from = snapshot != null
                     ? CompletableFuture.completedStage(snapshot)
                     : snapshots
@@ -58,6 +65,7 @@ public record VmCloner(Supplier<StateCache> stateCache, Supplier<SnapshotCoordin
                     request.names().stream()
                             .map(name -> cloneOf(source, request.of(), name, host, networks.get(name))
                                     .at(snapshot == null ? null : request.of()))
+                            .map(published)
                             .toList(),
                     DeployOptions.expiring(request.ttlS()),
                     job));
@@ -78,17 +86,18 @@ public record VmCloner(Supplier<StateCache> stateCache, Supplier<SnapshotCoordin
         if (request.network() == null && source.spec().clusterInterface().isEmpty()) {
             return Map.of();
         }
-        if (request.network() != null
-                && request.network().findValue("ports") != null
-                && request.names().size() > 1) {
-            throw new ClusterException(
-                    ErrorCode.USAGE,
-                    "several clones cannot publish the same port: start one clone at a time, or omit -p");
-        }
         Map<String, List<ResolvedSpec.Nic>> networks = new HashMap<>();
         request.names()
                 .forEach(name ->
                         networks.put(name, CopyNetworks.ofClone(state, source, request.of(), name, request.network())));
+        if (networks.size() > 1
+                && networks.get(request.names().get(0)).stream()
+                        .flatMap(nic -> nic.published().stream())
+                        .anyMatch(published -> !published.port().wantsFreePort())) {
+            throw new ClusterException(
+                    ErrorCode.USAGE,
+                    "several clones cannot publish the same port: name only the guest port, as in '-p 80', so that each clone gets a free one");
+        }
         return networks;
     }
 

@@ -4,7 +4,6 @@ import dev.stardust.ops.resource.Resizes.Attachment;
 import dev.stardust.vm.spec.BindMount;
 import dev.stardust.vm.spec.Shape;
 import dev.stardust.vm.spec.VolumeMount;
-import dev.stardust.vm.spec.network.PortForward;
 import dev.stardust.vm.spec.network.PublishedPort;
 import dev.stardust.vm.state.ClusterState;
 import dev.stardust.vm.state.Kind;
@@ -14,7 +13,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.function.Function;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /** Describes a VM's disks, networks, volumes and host directories for the API. */
 final class Attachments {
@@ -45,10 +43,8 @@ final class Attachments {
         }
         for (int i = 0; i < vm.networks().size(); i++) {
             ResolvedSpec.Nic nic = vm.networks().get(i);
-            Stream<PortForward> published = nic.cluster() == null
-                    ? nic.ports().stream()
-                    : nic.cluster().ports().stream().map(PublishedPort::port);
-            String ports = published
+            String ports = nic.published().stream()
+                    .map(PublishedPort::port)
                     .map(port -> " " + port.hostPort() + ":" + port.guestPort() + "/" + port.transport())
                     .collect(Collectors.joining());
             if (shape.isAttached(Shape.network(i))) {

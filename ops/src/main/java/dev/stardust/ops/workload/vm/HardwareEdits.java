@@ -10,6 +10,7 @@ import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.resource.Resizes;
 import dev.stardust.vm.spec.MachineOptions;
 import dev.stardust.vm.spec.VmSpec;
+import dev.stardust.vm.spec.network.PortForward;
 import dev.stardust.vm.state.ClusterState;
 import dev.stardust.vm.state.DeviceEdits;
 import dev.stardust.vm.state.Kind;
@@ -62,8 +63,12 @@ public record HardwareEdits(LargerDisks disks) {
             return DeviceEdits.attachDisk(vm, request.device());
         }
         if (isSet(request.network())) {
-            return DeviceEdits.addNetwork(
-                    vm, parseItem("networks", request.network()).networks().get(0));
+            VmSpec.Network network =
+                    parseItem("networks", request.network()).networks().get(0);
+            if (network.ports().stream().anyMatch(PortForward::wantsFreePort)) {
+                throw usage("only 'run' and 'clone' choose a free host port: name the port, as in nat:8080:80");
+            }
+            return DeviceEdits.addNetwork(vm, network);
         }
         if (isSet(request.volume())) {
             MachineOptions mounts = parseItem("volumes", request.volume()).extras();

@@ -63,6 +63,7 @@ final class VmSettingsView {
                 spec.boot().isoEntry(),
                 unless(List.of(), modules(spec)),
                 unless(List.of(), networks(spec)),
+                vm.exposedPorts(),
                 unless(Map.of(), devices(spec)),
                 spec.extras().dedup(),
                 durability(vm),

@@ -57,6 +57,13 @@ class NetworkOptionsTest {
     }
 
     @Test
+    void publishAllNeedsANetworkAndBelongsToTheGuestAfterTheImage() {
+        assertEquals(Map.of("publishAll", true), fields("-P"));
+        assertThrows(CliException.class, () -> fields("-P --net none"));
+        assertEquals(List.of("run", "-dP", "app", "--", "-P"), List.of(CliRun.separated("run", "-dP", "app", "-P")));
+    }
+
+    @Test
     void imagesDefaultToNatAndPublishPortsThere() {
         assertEquals(List.of(Map.of("type", "nat")), NetworkOptions.networks(List.of(), List.of(), true));
         assertEquals(List.of(), NetworkOptions.networks(List.of(), List.of(), false));
@@ -67,8 +74,9 @@ class NetworkOptionsTest {
         for (List<String> bad : List.of(List.of("none"), List.of("bridge:br0"))) {
             assertThrows(CliException.class, () -> NetworkOptions.networks(bad, List.of("1:1"), true));
         }
-        CliException alone =
-                assertThrows(CliException.class, () -> NetworkOptions.networks(List.of(), List.of("53"), true));
-        assertTrue(alone.getMessage().startsWith("-p: expected [ADDRESS:]HOST_PORT:GUEST_PORT"), alone.getMessage());
+        CliException invalid =
+                assertThrows(CliException.class, () -> NetworkOptions.networks(List.of(), List.of("53:"), true));
+        assertTrue(
+                invalid.getMessage().startsWith("-p: expected [ADDRESS:]HOST_PORT:GUEST_PORT"), invalid.getMessage());
     }
 }

@@ -68,7 +68,7 @@ class RunOptionsTest {
                 "",
                 "NAT",
                 "nat:",
-                "nat:80",
+                "nat:80:",
                 "nat:a:b",
                 "bridge:",
                 "bridge",

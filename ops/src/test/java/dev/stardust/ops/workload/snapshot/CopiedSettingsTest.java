@@ -143,6 +143,7 @@ class CopiedSettingsTest {
             .spec(SPEC)
             .deployment("shop")
             .host("alpha")
+            .exposedPorts(List.of("53/udp"))
             .labels(Map.of("tier", "web"))
             .snapshots(
                     new SnapshotPolicy(600, 2, 3, 4, new SnapshotOptions(true, true, 5, null, true, null, null, null)))

@@ -1,5 +1,6 @@
 package dev.stardust.vm.host.actor;
 
+import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.protocol.Causes;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.protocol.ErrorCode;
@@ -7,6 +8,7 @@ import dev.stardust.vm.host.CommandHold;
 import dev.stardust.vm.host.HostActor;
 import dev.stardust.vm.host.Inventory;
 import dev.stardust.vm.host.NetworkRequest;
+import dev.stardust.vm.host.PortCheck;
 import dev.stardust.vm.host.SecretCheck;
 import dev.stardust.vm.host.SleepRequest;
 import dev.stardust.vm.host.VmRecord;
@@ -27,6 +29,7 @@ import dev.stardust.vm.host.service.GuestHandler;
 import dev.stardust.vm.host.service.LocalVmHost;
 import dev.stardust.vm.host.service.SerialLogs;
 import dev.stardust.vm.host.service.VmHost;
+import dev.stardust.vm.network.BusyPorts;
 import dev.stardust.vm.worker.client.RemoteMachine;
 import dev.stardust.vm.worker.protocol.DeviceFault;
 import java.util.ArrayList;
@@ -134,6 +137,7 @@ public final class LocalHostActor extends HostActor {
                         NetworkRequest.class,
                         m -> handled(() -> local.ifPresent(real ->
                                 new NetworkRequestHandler(real.services().networks(), guests).handle(m))))
+                .onMessage(PortCheck.class, m -> handled(() -> checkPorts(m)))
                 .onMessage(SecretCheck.class, m -> handled(() -> checkSecrets(m)))
                 .onMessage(DeviceFaulted.class, this::onDeviceFaulted)
                 .onMessage(Adopt.class, this::onTakeUp)
@@ -387,6 +391,13 @@ public final class LocalHostActor extends HostActor {
         ActorRef<VmCommand> actor = getContext().spawn(behavior, "vm-" + record.name() + "-" + record.epoch());
         getContext().watchWith(actor, new VmEnded(record.name()));
         vms.put(record.name(), new HostedVm(actor, VmView.of(record), record, false));
+    }
+
+    private static void checkPorts(PortCheck check) {
+        Background.shared().run("check-ports", () -> check.replyTo()
+                .tell(new PortCheck.Busy(check.ports().stream()
+                        .filter(port -> BusyPorts.isInUse(port, check.udp()))
+                        .toList())));
     }
 
     private void checkSecrets(SecretCheck check) {

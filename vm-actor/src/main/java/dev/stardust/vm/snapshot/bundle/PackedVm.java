@@ -75,6 +75,7 @@ public record PackedVm(
         private static final int MAX_SHOWN_PORTS = 16;
 
         public Wants {
+            require(ports.stream().noneMatch(PortForward::wantsFreePort));
             ports = ports.stream()
                     .map(port -> new PortForward(
                             port.hostPort(),

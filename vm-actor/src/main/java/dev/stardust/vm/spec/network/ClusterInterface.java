@@ -80,6 +80,10 @@ public record ClusterInterface(
         return new ClusterInterface(networks, names, prefix, ports, egress, routes);
     }
 
+    public ClusterInterface withPorts(List<PublishedPort> others) {
+        return new ClusterInterface(networks, names, prefix, others, egress, http);
+    }
+
     /** Returns the settings without aliases and published ports. */
     public ClusterInterface withoutService() {
         return new ClusterInterface(networks, List.of(), prefix, List.of(), egress, List.of());

@@ -36,6 +36,9 @@ public record NicSpec(String bridge, String mac, int mtu, List<PortForward> port
         if (mtu < MIN_MTU || mtu > MAX_MTU) {
             throw new IllegalArgumentException("invalid MTU " + mtu + ": expected " + MIN_MTU + " to " + MAX_MTU);
         }
+        if (ports.stream().anyMatch(PortForward::wantsFreePort)) {
+            throw new IllegalArgumentException("a host cannot publish a port that the scheduler has not chosen");
+        }
         if (bridge != null && !ports.isEmpty()) {
             throw new IllegalArgumentException("ports can be published only on a nat network, not on a bridge");
         }

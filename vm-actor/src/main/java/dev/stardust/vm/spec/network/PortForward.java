@@ -11,6 +11,7 @@ import java.util.stream.IntStream;
 /**
  * A published port: TCP or UDP traffic to a host port is forwarded to a guest port.
  *
+ * @param hostPort {@link #ANY} only in a request for a new VM, until the scheduler has chosen a free port
  * @param address the host's IPv4 address, 0.0.0.0 for all, or null for the default of the VM's network type
  * @param protocol udp, or null for tcp
  */
@@ -18,6 +19,12 @@ import java.util.stream.IntStream;
 public record PortForward(int hostPort, int guestPort, String address, String protocol) {
     /** The highest port. */
     public static final int MAX = 65_535;
+
+    /** The host port that asks for a free one. */
+    public static final int ANY = 0;
+
+    /** The default address of a free port, on every type of network. */
+    public static final String LOOPBACK = "127.0.0.1";
 
     /** Where QEMU and passt listen for ports that the node relays. */
     public static final String RELAY_ADDRESS = "127.83.68.1";
@@ -29,14 +36,18 @@ public record PortForward(int hostPort, int guestPort, String address, String pr
     private static final String UDP = "udp";
     private static final String PORTS = "([1-9][0-9]{0,4})(?:-([1-9][0-9]{0,4}))?";
     private static final Pattern FORM =
-            Pattern.compile("(?:(\\[[^\\]]*]|[^:/]*):)?" + PORTS + ":" + PORTS + "(?:/(?i:(tcp|udp)))?");
+            Pattern.compile("(?:(?:(\\[[^\\]]*]|[^:/]*):)?(?:0?|" + PORTS + "):)?" + PORTS + "(?:/(?i:(tcp|udp)))?");
 
     public PortForward {
-        if (hostPort < 1 || hostPort > MAX || guestPort < 1 || guestPort > MAX) {
+        if (hostPort < ANY || hostPort > MAX || guestPort < 1 || guestPort > MAX) {
             throw new IllegalArgumentException(
                     "invalid port mapping " + hostPort + ":" + guestPort + ": ports must be from 1 to " + MAX);
         }
-        address = address == null ? null : Subnet.text(Subnet.parseAddress(address));
+        if (address != null) {
+            address = Subnet.text(Subnet.parseAddress(address));
+        } else if (hostPort == ANY) {
+            address = LOOPBACK;
+        }
         if (TCP.equals(protocol)) {
             protocol = null;
         } else if (protocol != null && !protocol.equals(UDP)) {
@@ -51,7 +62,7 @@ public record PortForward(int hostPort, int guestPort, String address, String pr
 
     /**
      * Parses a mapping such as {@code 8080:80}, {@code 0.0.0.0:8080:80}, {@code 8000-8003:80-83} or {@code
-     * 5353:53/udp}.
+     * 5353:53/udp}. A host port that is missing or 0, as in {@code 80} or {@code 0.0.0.0::80}, is {@link #ANY}.
      *
      * @throws IllegalArgumentException with a message for the user
      */
@@ -59,26 +70,35 @@ public record PortForward(int hostPort, int guestPort, String address, String pr
         Matcher form = FORM.matcher(text.strip());
         if (!form.matches()) {
             throw new IllegalArgumentException(
-                    "expected [ADDRESS:]HOST_PORT:GUEST_PORT[/udp], like 8080:80 or 8000-8003:80-83, got '" + text
-                            + "'");
+                    "expected [ADDRESS:]HOST_PORT:GUEST_PORT[/udp], like 8080:80 or 8000-8003:80-83, or [ADDRESS::]GUEST_PORT[/udp] for a free host port, got '"
+                            + text + "'");
         }
         String address = form.group(1);
         if (address != null && address.startsWith("[")) {
             throw new IllegalArgumentException(
                     "ports can be published on IPv4 only: use an address like 0.0.0.0, or none, instead of " + address);
         }
-        int host = Integer.parseInt(form.group(2));
+        int host = form.group(2) == null ? ANY : Integer.parseInt(form.group(2));
         int guest = Integer.parseInt(form.group(4));
-        int more = form.group(3) == null ? 0 : Integer.parseInt(form.group(3)) - host;
         int guestMore = form.group(5) == null ? 0 : Integer.parseInt(form.group(5)) - guest;
+        int more = host == ANY ? guestMore : form.group(3) == null ? 0 : Integer.parseInt(form.group(3)) - host;
         if (more < 0 || more != guestMore || Math.max(host, guest) + more > MAX) {
             throw new IllegalArgumentException("expected the same number of host and guest ports, each from 1 to " + MAX
                     + ", like 8080:80, got '" + text + "'");
         }
         String protocol = form.group(6) == null ? null : form.group(6).toLowerCase(Locale.ROOT);
         return IntStream.rangeClosed(0, more)
-                .mapToObj(i -> new PortForward(host + i, guest + i, address, protocol))
+                .mapToObj(i -> new PortForward(host == ANY ? ANY : host + i, guest + i, address, protocol))
                 .toList();
+    }
+
+    /** Whether the host port has yet to be chosen. */
+    public boolean wantsFreePort() {
+        return hostPort == ANY;
+    }
+
+    public PortForward withHostPort(int other) {
+        return new PortForward(other, guestPort, address, protocol);
     }
 
     /** Returns the protocol name, tcp or udp. */

@@ -23,6 +23,19 @@ class PublishedPortTest {
     }
 
     @Test
+    void aFreePortIsOnLoopbackUnlessItNamesAnAddress() {
+        for (String text : List.of("80", "80/tcp", ":80", "0:80", "127.0.0.1::80", "127.0.0.1:0:80")) {
+            assertEquals(List.of(new PortForward(0, 80, "127.0.0.1", null)), PortForward.parse(text), text);
+        }
+        assertEquals(
+                List.of(new PortForward(0, 53, "0.0.0.0", "udp"), new PortForward(0, 54, "0.0.0.0", "udp")),
+                PortForward.parse("0.0.0.0::53-54/udp"));
+        assertEquals(
+                "127.0.0.1:30000:80",
+                PortForward.parse("80").get(0).withHostPort(30_000).toString());
+    }
+
+    @Test
     void theDefaultModeIsCluster() {
         assertFalse(PublishedPort.parse("8080:80").get(0).hostMode());
         assertEquals(PublishedPort.parse("8080:80"), PublishedPort.parse("8080:80,mode=cluster"));
