@@ -180,6 +180,7 @@ packages_for() { # needs...
         want tcpdump
         want rsync
         want sqlite3
+        want redis-check-rdb redis-tools
         want gpg
         want gpg-agent
         ;;

@@ -176,6 +176,9 @@ int main(int count, char **arguments) {
     if (count == 3 && strcmp(arguments[1], "--check") == 0) {
         return atoi(arguments[2]) == 0 || network_answers((uint16_t)atoi(arguments[2])) ? 0 : 1;
     }
+    if (count == 3 && strcmp(arguments[1], "--listens") == 0) {
+        return network_listens((uint16_t)atoi(arguments[2])) ? 0 : 1;
+    }
     if (count == 2 && strcmp(arguments[1], "--serve-volume") == 0) {
         return nfs_serve();
     }

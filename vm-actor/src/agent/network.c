@@ -390,3 +390,30 @@ bool network_answers(uint16_t port) {
     struct sockaddr_in6 six = {.sin6_family = AF_INET6, .sin6_port = htons(port), .sin6_addr = IN6ADDR_LOOPBACK_INIT};
     return connects(&four, sizeof four) || connects(&six, sizeof six);
 }
+
+/* The kernel prints an address as 32-bit words in hex, each with its bytes reversed. */
+static bool is_loopback(const char *address) {
+    bool four = strlen(address) == 8 || strncmp(address, "0000000000000000FFFF0000", 24) == 0;
+    return four ? strcmp(address + strlen(address) - 2, "7F") == 0 : strcmp(address, "00000000000000000000000001000000") == 0;
+}
+
+static bool lists_listener(const char *table, uint16_t port) {
+    enum { LISTEN = 10 };
+    FILE *sockets = fopen(table, "re");
+    if (sockets == NULL) {
+        return false;
+    }
+    bool found = false;
+    char line[256], address[33];
+    unsigned number, state;
+    while (!found && fgets(line, sizeof line, sockets) != NULL) {
+        found = sscanf(line, "%*u: %32[0-9A-F]:%x %*s %x", address, &number, &state) == 3 && number == port && state == LISTEN
+            && !is_loopback(address);
+    }
+    fclose(sockets);
+    return found;
+}
+
+bool network_listens(uint16_t port) {
+    return lists_listener("/proc/net/tcp", port) || lists_listener("/proc/net/tcp6", port);
+}

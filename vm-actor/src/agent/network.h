@@ -43,4 +43,7 @@ bool network_is_cluster_peer(uint32_t address);
 /* Whether that loopback port accepts a TCP connection. */
 bool network_answers(uint16_t port);
 
+/* Whether a TCP server listens on that port at an address other than loopback. Opens no connection. */
+bool network_listens(uint16_t port);
+
 #endif

@@ -203,7 +203,8 @@ static bool gets_sandbox(const struct plan *plan) {
 /* Copies, logins and the other requests that the agent serves in a process of their own work whatever the user has dropped. */
 static bool needs_capabilities(const struct plan *plan) {
     const char *option = plan->arguments[1];
-    return runs_agent(plan) && option != NULL && strcmp(option, "--behind") != 0 && strcmp(option, "--check") != 0;
+    return runs_agent(plan) && option != NULL && strcmp(option, "--behind") != 0 && strcmp(option, "--check") != 0
+        && strcmp(option, "--listens") != 0;
 }
 
 /* Runs in the child. Errors are written to `told`, which closes without data if exec succeeds. */

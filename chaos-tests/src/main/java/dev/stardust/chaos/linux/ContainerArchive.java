@@ -43,7 +43,16 @@ public final class ContainerArchive {
 
     /** Writes an image that also has these files of this machine, at the same paths and executable. */
     public static Path withHostFiles(Path file, Collection<Path> hostFiles) throws IOException {
+        return withHostFiles(file, hostFiles, Map.of());
+    }
+
+    /** Also adds the files of {@code renamed}, each at the absolute path that is its key. */
+    public static Path withHostFiles(Path file, Collection<Path> hostFiles, Map<String, Path> renamed)
+            throws IOException {
         return write(file, "{}", tar -> {
+            for (Map.Entry<String, Path> each : renamed.entrySet()) {
+                put(tar, each.getKey().substring(1), PROGRAM, Files.readAllBytes(each.getValue()));
+            }
             for (Path hostFile : hostFiles) {
                 put(tar, hostFile.toString().substring(1), PROGRAM, Files.readAllBytes(hostFile));
             }

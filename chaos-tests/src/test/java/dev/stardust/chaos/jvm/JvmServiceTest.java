@@ -5,9 +5,13 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chaos.Cli;
 import dev.stardust.chaos.External;
 import dev.stardust.ops.cli.demo.LocalCluster;
+import dev.stardust.ops.client.Clone;
+import dev.stardust.ops.client.CloneConfig;
+import dev.stardust.ops.client.StardustClient;
 import dev.stardust.ops.resource.Deployments;
 import dev.stardust.vm.machine.TestGuestFile;
 import dev.stardust.vm.spec.FileServers;
@@ -15,12 +19,17 @@ import dev.stardust.vm.state.ClusterState;
 import dev.stardust.vm.state.ImageEntry;
 import dev.stardust.vm.state.Json;
 import dev.stardust.vm.state.Kind;
+import java.net.DatagramSocket;
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.Future;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -119,6 +128,81 @@ class JvmServiceTest extends OnThreeHosts {
         assertEquals(
                 List.of(new Deployments.PublishedPort("web", "node-2", "127.0.0.1", port, 80, "tcp")),
                 Json.read(json, Deployments.Plan.class).ports());
+    }
+
+    private int hostPort(String vm) {
+        JsonNode port = user.get("/vms/" + vm).path("ports").path(0);
+        assertEquals("127.0.0.1", port.path("address").asText());
+        return port.path("hostPort").asInt();
+    }
+
+    @Test
+    void clonesAndConcurrentRunsGetDistinctFreePortsAndKeepThem() throws Exception {
+        List<Future<String>> runs = Stream.of("a", "b", "c")
+                .map(vm -> inBackground(() -> user.out("run -d -m 128MiB -p 80 --name " + vm + " app " + IDLE)))
+                .toList();
+        for (Future<String> run : runs) {
+            run.get();
+        }
+        user.await("/vms/a", "ready", "true");
+        String table = user.out("clone a --name copy --count 2 -p 0:80");
+        user.out("snapshot create a --name saved");
+        user.out("run --name resumed --from saved -p 127.0.0.1::80");
+
+        List<Integer> ports = Stream.of("a", "b", "c", "copy-1", "copy-2", "resumed")
+                .map(this::hostPort)
+                .toList();
+        assertEquals(
+                6,
+                ports.stream()
+                        .filter(port -> port >= 30_000 && port < 32_768)
+                        .distinct()
+                        .count(),
+                ports::toString);
+        assertTrue(table.matches("(?s).*\ncopy-2 [^\n]* 127.0.0.1:" + ports.get(4) + "->80/tcp.*"), table);
+        user.out("restart -t 0 b");
+        user.out("migrate b");
+        assertEquals("127.0.0.1:" + ports.get(1), user.out("port b 80").strip());
+
+        user.type("clone a --count 2 -p 81 -p 8080:80").refused(2, "several clones cannot publish the same port");
+        user.type("clone a -P").refused(2, "exposes no TCP or UDP port");
+        user.type("run --name none --from saved -P").refused(2, "exposes no TCP or UDP port");
+        user.type("device add a --network nat:80").refused(2, "only 'run' and 'clone' choose");
+        deploy("", entry("web", IDLE, "ports: ['80']")).refused(2, "only 'run' and 'clone' choose");
+
+        StardustClient client = StardustClient.of(cluster.client(user.at()).address(), cluster.tokenFile());
+        Clone expired = client.clone("saved", "brief", CloneConfig.defaults().ttl(Duration.ofHours(1)));
+        assertFalse(user.of("brief", "expires").isEmpty());
+        client.setTtl("brief", null);
+        assertFalse(user.get("/vms/brief").hasNonNull("expires"));
+        client.setTtl("brief", Duration.ofSeconds(1));
+        eventually("the clone expires", () -> !user.out("ps -q").contains("brief"));
+        expired.close();
+        client.clone("saved", "brief");
+        expired.close();
+        assertEquals("running", user.of("brief", "state"), "a later VM of that name stays");
+        user.out("snapshot rm saved");
+    }
+
+    @Test
+    void anOperatorGetsFreePortsFromItsGrantAndNoneThatAProgramUses() throws Exception {
+        int first = LocalCluster.freePortBase(1);
+        String run = "run -d -m 128MiB --net nat -p 80 -p 53/udp --name %s app " + IDLE;
+        Cli granted = tokenOf("ci", "--allow-nat --allow-ports " + first + "-" + (first + 3));
+        InetAddress loopback = InetAddress.getLoopbackAddress();
+        try (ServerSocket tcp = new ServerSocket(first, 1, loopback);
+                DatagramSocket udp = new DatagramSocket(first + 1, loopback)) {
+            granted.run(run.formatted("ci-1").split(" ")).ok();
+            assertEquals(
+                    Set.of(udp.getLocalPort() + 1, tcp.getLocalPort() + 3),
+                    user.get("/vms/ci-1").findValues("hostPort").stream()
+                            .map(JsonNode::asInt)
+                            .collect(Collectors.toSet()));
+            user.out("kill ci-1");
+            granted.run(run.formatted("ci-2").split(" ")).refused(125, "cannot choose a free port");
+        }
+        granted.run(run.formatted("ci-2").split(" ")).ok();
+        tokenOf("qa", "--allow-nat").run(run.formatted("qa-1").split(" ")).refused(125, "--allow-ports 30000-32767");
     }
 
     @Test

@@ -10,6 +10,8 @@ import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
@@ -74,8 +76,9 @@ abstract class OnThreeHosts {
     }
 
     /** Returns the CLI of a new operator, whose prefix is the name of the token. */
-    Cli tokenOf(String name) throws Exception {
-        String token = user.out("token create " + name + " --role operator --prefix " + name + " --format {{.token}}");
+    Cli tokenOf(String name, String... grants) throws Exception {
+        String token = user.out("token create " + name + " --role operator --prefix " + name + " --format {{.token}}"
+                + Stream.of(grants).map(" "::concat).collect(Collectors.joining()));
         Path file = Files.writeString(cluster.directory().resolve(name + ".token"), token);
         return Cli.of(cluster, user.at()).withVariables(Map.of("STARDUST_TOKEN_FILE", file.toString()));
     }

@@ -213,7 +213,14 @@ class ClusterNetworkTest {
         String run = "run -d --runtime container --net cluster:other --host node-2 ";
         user.type(run + "-p 8080:80 box " + SERVER).refused(125, "already publishes");
         Member own = hosts.member("node-2");
-        user.out(run + "--name stranger --egress *.example.test:80 --egress " + own.address() + " box " + SERVER);
+        user.out(run + "--name stranger -p 80 --egress *.example.test:80 --egress " + own.address() + " box " + SERVER);
+        int free = user.get("/vms/stranger").at("/ports/0/hostPort").asInt();
+        awaitPort(hosts, "node-1", free);
+        assertEquals(
+                "refused\n",
+                hosts.on(
+                        "node-1",
+                        "busybox nc " + own.address() + " " + free + " </dev/null 2>/dev/null || echo refused"));
         String script = TOOLS
                 + """
                 for name in one.example.test two.example.test private.example.test other.test %s3; do page $name; done

@@ -4,6 +4,7 @@ import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -16,6 +17,7 @@ import dev.stardust.chunk.volume.DiskUsage;
 import dev.stardust.ops.cli.demo.LocalCluster;
 import java.io.IOException;
 import java.math.BigInteger;
+import java.net.ConnectException;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -75,8 +77,12 @@ class ContainersTest {
 
     /** Waits until the container's web server returns its /etc/passwd on the published port 8080. */
     static void awaitPage(String address) {
+        awaitPage(address, 8080);
+    }
+
+    private static void awaitPage(String address, int port) {
         eventually("the published port serves the page", () -> {
-            try (Socket socket = new Socket(address, 8080)) {
+            try (Socket socket = new Socket(address, port)) {
                 socket.setSoTimeout(10_000);
                 socket.getOutputStream().write("GET /passwd HTTP/1.0\r\n\r\n".getBytes(StandardCharsets.US_ASCII));
                 return new String(socket.getInputStream().readAllBytes(), StandardCharsets.US_ASCII)
@@ -113,8 +119,15 @@ class ContainersTest {
 
     @Test
     void containerIsIsolatedAndHasItsPortAndVolume() throws Exception {
-        user.out(RUN + "-d --name site -m 64MiB --read-only -p 8080:80 -v kept:/data box busybox httpd -f -h /etc");
+        user.out(RUN
+                + "-d --name site -m 64MiB --read-only -p 8080:80 -p 80 -v kept:/data box busybox httpd -f -h /etc");
         awaitPage(user.at().address());
+        int free = user.get("/vms/site").at("/ports/1/hostPort").asInt();
+        assertEquals(
+                "80/tcp -> 127.0.0.1:" + free,
+                user.out("port site").lines().toList().get(1));
+        assertThrows(ConnectException.class, () -> new Socket(user.at().address(), free).close());
+        user.out("exec site /proc/self/exe --listens 80");
         int api = user.at().portBase();
         assertRefused("cannot publish port " + api, user.type(RUN + "-d -p " + api + ":80 box sleep 999"));
         assertEquals(

@@ -14,7 +14,6 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.net.HttpURLConnection;
 import java.net.InetAddress;
-import java.net.NetworkInterface;
 import java.net.Proxy;
 import java.net.URI;
 import java.net.URISyntaxException;
@@ -96,6 +95,11 @@ final class NodeApi {
         }
     }
 
+    /** Returns the node's {@code HOST:PORT}. */
+    String address() {
+        return address;
+    }
+
     /** A request body that is a deployment file instead of JSON. */
     record DeploymentFile(String name, String text) {}
 
@@ -145,8 +149,7 @@ final class NodeApi {
 
     /** Checks each request, because the address of a name can change. A proxy could be on another machine. */
     private URLConnection openLocally(URI uri) throws IOException {
-        InetAddress host = InetAddress.getByName(uri.getHost());
-        if (!host.isLoopbackAddress() && !host.isAnyLocalAddress() && NetworkInterface.getByInetAddress(host) == null) {
+        if (!HostLocations.isLocal(InetAddress.getByName(uri.getHost()))) {
             throw new StardustException(
                     Code.REFUSED,
                     "cannot send the token to " + address
@@ -167,6 +170,9 @@ final class NodeApi {
                             "X-File-Name",
                             HttpTransport.escape(file.name())),
                     file.text().getBytes(StandardCharsets.UTF_8));
+        }
+        if (body instanceof byte[] raw) {
+            return new Request(method, path, Map.of("Content-Type", "application/octet-stream"), raw);
         }
         return body == null
                 ? new Request(method, path, Map.of(), null)

@@ -2,7 +2,9 @@ package dev.stardust.ops.client;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.client.StardustException.Code;
+import dev.stardust.ops.client.http.HttpTransport;
 import java.io.IOException;
+import java.net.InetSocketAddress;
 import java.nio.charset.CharacterCodingException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -12,6 +14,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
+import java.util.regex.Pattern;
 
 /**
  * A client of a Stardust cluster.
@@ -31,6 +34,7 @@ import java.util.function.Predicate;
  */
 public final class StardustClient {
     private static final Duration DEFAULT_TIMEOUT = Duration.ofMinutes(10);
+    private static final int MAX_NAME_LENGTH = 40;
 
     private final NodeApi api;
     private final Duration timeout;
@@ -108,6 +112,57 @@ public final class StardustClient {
         return first(vmsOf(job("/vms", config.json())));
     }
 
+    /**
+     * Returns the name in the cluster of an image such as {@code docker.io/library/redis:7}, for {@link VmConfig#image}. If the
+     * cluster lacks the image, the node pulls it, without a login. The name of an image that the cluster has is returned as it
+     * is.
+     */
+    public String pull(String reference) {
+        JsonNode sought = send("GET", "/registries/seek?name=" + HttpTransport.escape(reference), null);
+        if (sought.hasNonNull("image")) {
+            return sought.path("image").asText();
+        }
+        if (!sought.path("told").asBoolean()) {
+            throw new StardustException(
+                    Code.NOT_FOUND,
+                    "there is no image " + reference + " in the cluster: to pull it, name its registry, as in "
+                            + sought.path("reference").asText());
+        }
+        String name = withPrefix(sought.path("name").asText());
+        job("/images/pull", Map.of("reference", sought.path("reference").asText(), "name", name));
+        return name;
+    }
+
+    /** A token with a prefix may create only names that have it. The name is shortened as by the CLI. */
+    private String withPrefix(String name) {
+        String prefix = send("GET", "/whoami", null).path("prefix").asText("");
+        if (name.startsWith(prefix)) {
+            return name;
+        }
+        String start = prefix.endsWith("-") ? prefix : prefix + "-";
+        return start + name.substring(Math.max(0, start.length() + name.length() - MAX_NAME_LENGTH));
+    }
+
+    /** Uploads a bundle that is not encrypted, and starts its VM, whoever has signed it. The bundle defines the image and the command. */
+    public Vm runBundle(Path bundle, VmConfig config) {
+        return runBundle(bundle, config, false);
+    }
+
+    /** Like {@link #runBundle}, but fails unless a key that the node trusts has signed the bundle. */
+    public Vm runTrustedBundle(Path bundle, VmConfig config) {
+        return runBundle(bundle, config, true);
+    }
+
+    private Vm runBundle(Path bundle, VmConfig config, boolean trustedOnly) {
+        return first(vmsOf(
+                new BundleUpload(api, new Deadline(timeout, "the VM of " + bundle)).run(bundle, config, trustedOnly)));
+    }
+
+    /** Makes the cluster remove a VM after this time from now, in place of any earlier time to live. With null, the VM stays. */
+    public void setTtl(String vm, Duration ttl) {
+        send("POST", path("vms", vm) + "/ttl", Map.of("ttlS", ttl == null ? 0 : Ttl.seconds(ttl)));
+    }
+
     /** Lists all VMs of the cluster. */
     public List<Vm> vms() {
         return List.of(NodeApi.read(send("GET", "/vms", null), Vm[].class));
@@ -120,17 +175,69 @@ public final class StardustClient {
 
     /** Waits until a VM's guest agent responds and any health check passes. Fails with CONFLICT if the VM stops. */
     public Vm awaitReady(String name) {
-        Vm found = await(
-                name,
-                "be ready",
-                vm -> vm.state().isStopped()
-                        || (vm.ready() && (vm.health().isEmpty() || vm.health().equals("healthy"))));
-        if (found.state().isStopped()) {
-            throw new StardustException(
-                    Code.CONFLICT,
-                    "VM " + name + " is not running (" + found.reason() + "): see 'stardust logs " + name + "'");
-        }
-        return found;
+        return await(
+                        name,
+                        "be ready",
+                        vm -> vm.state().isStopped()
+                                || (vm.ready()
+                                        && (vm.health().isEmpty() || vm.health().equals("healthy"))))
+                .requireNotStopped();
+    }
+
+    /** Lists a VM's published ports. */
+    public List<PublishedPort> ports(String vm) {
+        return portsOf(vm, "the ports of VM " + vm).all();
+    }
+
+    /**
+     * Returns the address at which this machine reaches a published TCP port of a guest. Fails with NOT_FOUND if the port is
+     * not published, and with REFUSED if it listens only on the loopback address of another machine.
+     */
+    public InetSocketAddress address(String vm, int guestPort) {
+        return portsOf(vm, "the ports of VM " + vm).address(guestPort, "tcp");
+    }
+
+    /** Like {@link #address}, for a UDP port. */
+    public InetSocketAddress udpAddress(String vm, int guestPort) {
+        return portsOf(vm, "the ports of VM " + vm).address(guestPort, "udp");
+    }
+
+    /**
+     * Waits until a server in the guest listens on a published TCP port, and returns its {@link #address}. A server that
+     * listens only on the guest's loopback does not count. The last check opens one connection and closes it. Needs the guest
+     * agent, and fails with CONFLICT if the VM stops.
+     */
+    public InetSocketAddress awaitPort(String vm, int guestPort) {
+        return portsOf(vm, "VM " + vm + " to accept connections from outside on port " + guestPort)
+                .await(guestPort);
+    }
+
+    private VmPorts portsOf(String vm, String awaited) {
+        return new VmPorts(api, path("vms", vm), new Deadline(timeout, awaited));
+    }
+
+    /** Returns the name of a host on this machine, whose loopback ports this program reaches. Fails with NOT_FOUND if there is none. */
+    public String localHost() {
+        return HostLocations.read(api, new Deadline(timeout, "the list of hosts"))
+                .local()
+                .orElseThrow(
+                        () -> new StardustException(
+                                Code.NOT_FOUND,
+                                "no host of the cluster runs on this machine: run the program on a host, or publish ports on all addresses, as in publish(\"0.0.0.0::5432\")"));
+    }
+
+    /** Returns the output of a VM's main command so far, with standard error, or else the output of its console. */
+    public String logs(String vm) {
+        return new LogReader(api, path("vms", vm), new Deadline(timeout, "the log of VM " + vm)).all();
+    }
+
+    /**
+     * Waits until a line of a VM's {@link #logs} contains a match of a regular expression, and returns that line. Earlier
+     * lines count too. Fails with CONFLICT if the VM stops without such a line.
+     */
+    public String awaitLog(String vm, String regex) {
+        return new LogReader(api, path("vms", vm), new Deadline(timeout, "VM " + vm + " to log '" + regex + "'"))
+                .awaitLine(Pattern.compile(regex));
     }
 
     /** Waits until a VM has stopped. The result has the exit code of its main command. */
@@ -160,6 +267,12 @@ public final class StardustClient {
         return NodeApi.read(job(path("vms", vm) + "/snapshots", Map.of("name", name)), Snapshot.class);
     }
 
+    /** Like {@link #snapshot(String, String)}, but the cluster removes the snapshot after this time. */
+    public Snapshot snapshot(String vm, String name, Duration ttl) {
+        return NodeApi.read(
+                job(path("vms", vm) + "/snapshots", Map.of("name", name, "ttlS", Ttl.seconds(ttl))), Snapshot.class);
+    }
+
     /** Restores a VM to one of its snapshots. Its current state is first saved as an automatic snapshot. */
     public void restore(String vm, String snapshot) {
         job(path("vms", vm) + "/restore", Map.of("snapshot", snapshot));
@@ -172,7 +285,34 @@ public final class StardustClient {
 
     /** Starts up to 1,000 clones of the same state. */
     public List<Vm> clone(String source, List<String> names) {
-        return vmsOf(job("/clones", Map.of("of", source, "names", names)));
+        return vmsOf(job("/clones", CloneConfig.defaults().request(source, names)));
+    }
+
+    /** Starts a clone with ports or a time to live. Closing the result removes the clone. */
+    public Clone clone(String source, String name, CloneConfig config) {
+        return clone(source, List.of(name), config).get(0);
+    }
+
+    /** Starts up to 1,000 such clones of the same state, and returns them in the order of {@code names}. */
+    public List<Clone> clone(String source, List<String> names, CloneConfig config) {
+        job("/clones", config.request(source, names));
+        return names.stream().map(this::started).toList();
+    }
+
+    /** A clone that has already expired must not cost the caller the others. */
+    private Clone started(String name) {
+        try {
+            return new Clone(this, name, idOf(name));
+        } catch (StardustException e) {
+            if (e.code() != Code.NOT_FOUND) {
+                throw e;
+            }
+            return new Clone(this, name, null);
+        }
+    }
+
+    String idOf(String vm) {
+        return send("GET", path("vms", vm), null).path("id").asText();
     }
 
     /** Moves a VM to another host, live if it is running. Only {@link #withTimeout} limits the wait. */

@@ -29,6 +29,16 @@ public record Vm(
         labels = labels == null ? Map.of() : Map.copyOf(labels);
     }
 
+    /** Ends a wait that a stopped VM cannot satisfy. */
+    Vm requireNotStopped() {
+        if (state.isStopped()) {
+            throw new StardustException(
+                    StardustException.Code.CONFLICT,
+                    "VM " + name + " is not running (" + reason + "): see 'stardust logs " + name + "'");
+        }
+        return this;
+    }
+
     /** The lifecycle states of a VM. */
     public enum State {
         STARTING,

@@ -19,7 +19,7 @@ public final class VmConfig {
         return new VmConfig(NodeApi.JSON.createObjectNode().put("name", name));
     }
 
-    /** Boots an image that the cluster already has. */
+    /** Boots an image that the cluster already has. {@link StardustClient#pull} gets one from an image registry. */
     public VmConfig image(String image) {
         return with("image", image);
     }
@@ -39,6 +39,11 @@ public final class VmConfig {
         return with("command", command);
     }
 
+    /** Sets the arguments of the image's entry point, in place of its default arguments. */
+    public VmConfig args(String... args) {
+        return with("args", args);
+    }
+
     /** Sets environment variables for commands in the guest. */
     public VmConfig env(Map<String, String> variables) {
         return with("env", variables);
@@ -52,6 +57,27 @@ public final class VmConfig {
     /** Gives the VM a NAT network (default: none), and publishes any ports, such as {@code "8080:80"}. */
     public VmConfig network(String... ports) {
         return with("networks", List.of(Map.of("ports", ports)));
+    }
+
+    /**
+     * Adds ports to publish, as {@code run -p} takes them. {@code "5432"} gets a free port of 127.0.0.1, {@code
+     * "0.0.0.0::5432"} a free port on all addresses, and {@code "8080:80"} port 8080. A VM without a network gets the default
+     * one.
+     */
+    public VmConfig publish(String... ports) {
+        ObjectNode copy = fields.deepCopy();
+        List.of(ports).forEach(copy.withArrayProperty("ports")::add);
+        return new VmConfig(copy);
+    }
+
+    /** Publishes each port that the image exposes on a free port of 127.0.0.1. */
+    public VmConfig publishAll() {
+        return with("publishAll", true);
+    }
+
+    /** Makes the cluster remove the VM after this time, also if your program has been killed (default: never). */
+    public VmConfig ttl(Duration ttl) {
+        return with("ttlS", Ttl.seconds(ttl));
     }
 
     /** Puts the VM to sleep when it has been idle for this long, from 1 s to 24 h (default: never). */

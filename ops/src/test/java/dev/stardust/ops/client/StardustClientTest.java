@@ -5,6 +5,8 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.sun.net.httpserver.HttpServer;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
 import dev.stardust.cluster.security.Authority;
 import dev.stardust.cluster.security.Credentials;
 import dev.stardust.ops.api.ApiAuth;
@@ -13,6 +15,9 @@ import dev.stardust.ops.api.Routes;
 import dev.stardust.ops.cli.demo.LocalCluster;
 import dev.stardust.ops.client.StardustException.Code;
 import dev.stardust.ops.resource.Api;
+import dev.stardust.ops.resource.Images;
+import dev.stardust.ops.resource.Nodes;
+import dev.stardust.ops.resource.Tokens;
 import dev.stardust.ops.resource.Vms;
 import java.io.IOException;
 import java.net.InetAddress;
@@ -39,6 +44,11 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Tests TLS and failures against a server with scripted handlers. PortableApiTest uses real nodes. */
 class StardustClientTest {
+    private static final List<Vms.Port> PORTS = List.of(
+            new Vms.Port("127.0.0.1", 30_001, 1, "tcp"),
+            new Vms.Port("0.0.0.0", 30_002, 2, "tcp"),
+            new Vms.Port("127.0.0.1", 30_003, 2, "udp", "cluster"));
+
     private static Authority issuer;
     private static ApiServer server;
     private static String address;
@@ -50,8 +60,45 @@ class StardustClientTest {
                 .on(
                         Vms.GET,
                         call -> CompletableFuture.completedStage(Api.JSON.convertValue(
-                                Map.of("name", "web", "state", call.word("vm"), "reason", "kernel panic"),
+                                Map.of(
+                                        "name",
+                                        "web",
+                                        "state",
+                                        call.word("vm"),
+                                        "reason",
+                                        "kernel panic",
+                                        "host",
+                                        "far",
+                                        "ports",
+                                        PORTS),
                                 Vms.Details.class)))
+                .on(
+                        Nodes.HOSTS,
+                        call -> CompletableFuture.completedStage(Api.JSON.convertValue(
+                                List.of(
+                                        Map.of("name", "far", "state", "alive", "address", "198.51.100.1:7701"),
+                                        Map.of("name", "near", "state", "alive", "address", "127.0.0.1:7701")),
+                                Nodes.Host[].class)))
+                .on(
+                        Images.SEEK,
+                        call -> CompletableFuture.completedStage(Api.JSON.convertValue(
+                                Map.of(
+                                        "reference",
+                                        "r.example/db:1",
+                                        "name",
+                                        "db-1",
+                                        "told",
+                                        call.word("name", "").contains("/")),
+                                Images.Sought.class)))
+                .on(
+                        Tokens.SELF,
+                        call -> CompletableFuture.completedStage(
+                                Api.JSON.convertValue(Map.of("prefix", "ci"), Tokens.Token.class)))
+                .on(
+                        Images.PULL,
+                        call -> CompletableFuture.failedStage(new ClusterException(
+                                ErrorCode.REFUSED,
+                                call.body().reference() + " as " + call.body().name())))
                 .on(Vms.MIGRATE, call -> new CompletableFuture<>());
         SSLContext tls = new Credentials(issuer, "node.invalid", Instant::now).context();
         server = new ApiServer(routes, new ApiAuth() {
@@ -125,6 +172,26 @@ class StardustClientTest {
             ProxySelector.setDefault(usual);
             proxy.stop(0);
         }
+    }
+
+    @Test
+    void aLoopbackPortOfAnotherMachineIsRefusedWithTheRemedy() {
+        StardustClient client = StardustClient.of(address, "secret", null);
+        fails(Code.REFUSED, "publish(\"0.0.0.0::1\")", () -> client.address("running", 1));
+        fails(Code.REFUSED, "loopback address of host far", () -> client.awaitPort("running", 1));
+        fails(Code.NOT_FOUND, "does not publish port 1/udp", () -> client.udpAddress("running", 1));
+        fails(Code.CONFLICT, "kernel panic", () -> client.awaitPort("failed", 2));
+        assertEquals(new InetSocketAddress("198.51.100.1", 30_002), client.address("running", 2));
+        assertEquals(new InetSocketAddress(InetAddress.getLoopbackAddress(), 30_003), client.udpAddress("running", 2));
+        assertEquals("near", client.localHost());
+        fails(Code.USAGE, "at least one second", () -> CloneConfig.defaults().ttl(Duration.ofMillis(999)));
+    }
+
+    @Test
+    void pullsOnlyFromANamedRegistryAndWithTheTokensPrefix() {
+        StardustClient client = StardustClient.of(address, "secret", null);
+        fails(Code.NOT_FOUND, "as in r.example/db:1", () -> client.pull("db:1"));
+        fails(Code.REFUSED, "r.example/db:1 as ci-db-1", () -> client.pull("r.example/db:1"));
     }
 
     @Test
