@@ -13,7 +13,7 @@ import java.nio.file.Path;
 import java.util.Base64;
 
 /** Copies files to and from containers, also those that are not running. */
-record Archives(ApiClient client, Containers containers, Lifecycle lifecycle, StagedFiles files) {
+record Archives(ApiClient client, Containers containers, Monitor monitor, HeldGuests guests, StagedFiles files) {
     private interface Access {
         void use(GuestFiles guest) throws IOException;
     }
@@ -49,7 +49,7 @@ record Archives(ApiClient client, Containers containers, Lifecycle lifecycle, St
         if (container.runsCleaner()) {
             throw DockerException.unsupported("files in Testcontainers' cleaner", "it is built in, and has none");
         }
-        lifecycle.refresh(container);
+        monitor.refresh(container);
         return container;
     }
 
@@ -65,7 +65,7 @@ record Archives(ApiClient client, Containers containers, Lifecycle lifecycle, St
 
     private GuestFiles guestOf(Container container) throws IOException {
         if (container.lock.isHeldByCurrentThread() && !container.active()) {
-            return lifecycle.hold(container);
+            return guests.hold(container);
         }
         container.requireRunning();
         return new GuestFiles(client, container.vm);
@@ -90,7 +90,7 @@ record Archives(ApiClient client, Containers containers, Lifecycle lifecycle, St
 
     /** Staged files need no boot, and can be part of a warm start. Files in a mount must arrive even if no start follows. */
     private void putBeforeStart(Container container, Path archive, String directory) throws IOException {
-        if (!container.hasVm && directory.equals("/") && container.mounts.isEmpty()) {
+        if (!container.provisioned && directory.equals("/") && !StagedFiles.reachesMount(container, archive)) {
             files.keepRunFiles(container, archive, directory);
             files.stage(container, archive);
             return;

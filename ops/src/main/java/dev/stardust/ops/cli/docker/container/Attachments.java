@@ -17,7 +17,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
 /** Connects clients to the main command of a container. */
-record Attachments(ApiClient client, Containers containers, Lifecycle lifecycle, Logs logs) {
+record Attachments(ApiClient client, Containers containers, Monitor monitor, Logs logs) {
     /** Opens a session for a client. A held guest then loses none of the output. */
     static void connect(ApiClient client, Container container, CompletableFuture<SessionClient> attachment) {
         try {
@@ -80,7 +80,7 @@ record Attachments(ApiClient client, Containers containers, Lifecycle lifecycle,
                 errors.write((end.error() + "\n").getBytes(StandardCharsets.UTF_8));
             }
             if (!session.detached() && !container.hasRestartPolicy()) {
-                lifecycle.awaitExit(container);
+                monitor.awaitExit(container);
             }
         }
     }

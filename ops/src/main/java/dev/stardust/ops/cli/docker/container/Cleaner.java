@@ -56,6 +56,10 @@ final class Cleaner implements Closeable {
         return new Container.Port(listener.getInetAddress().getHostAddress(), listener.getLocalPort(), GUEST_PORT);
     }
 
+    Set<Filters> filters() {
+        return Set.copyOf(filters);
+    }
+
     private void accept() {
         try {
             while (true) {
@@ -121,7 +125,7 @@ final class Cleaner implements Closeable {
     private synchronized void schedule(long delayMs) {
         due = timer.after(delayMs, () -> {
             if (closeIfIdle()) {
-                sweep.accept(Set.copyOf(filters));
+                sweep.accept(filters());
             }
         });
     }

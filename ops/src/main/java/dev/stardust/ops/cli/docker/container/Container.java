@@ -66,7 +66,13 @@ final class Container {
     volatile Map<String, List<String>> networks = Map.of();
 
     volatile Status status = Status.created;
+
+    /** Whether its VM may exist. */
     volatile boolean hasVm;
+
+    /** Whether that VM has been created completely, with the files that clients copied in before. */
+    volatile boolean provisioned;
+
     volatile int exitCode;
     volatile String error = "";
     volatile String startedAt = NEVER;
@@ -101,6 +107,18 @@ final class Container {
 
     /** When the guest was last used without its command, or null if it is not held. */
     transient Instant heldSince;
+
+    /** Since when the cluster has not known its VM, or null. */
+    transient Instant missingSince;
+
+    transient String announcedHealth;
+
+    /** The number of clients that follow its log. */
+    final transient AtomicInteger followers = new AtomicInteger();
+
+    List<String> volumes() {
+        return mounts.stream().filter(Mount::isVolume).map(Mount::source).toList();
+    }
 
     Map<String, String> labels() {
         return Json.texts(config.path("Labels"));

@@ -28,7 +28,7 @@ public final class ContainerApi {
 
     private final Containers containers;
     private final DockerNetworks networks;
-    private final Lifecycle lifecycle;
+
     private final WarmStarts warm;
     private final Sweeper sweeper;
     private final Lane background = Background.shared().lane("docker-monitor", Lane.UNLIMITED);
@@ -40,19 +40,22 @@ public final class ContainerApi {
         networks = new DockerNetworks(scope, containers, events);
         DockerVolumes volumes = new DockerVolumes(scope, containers, events);
         VmRequests requests = new VmRequests(scope, defaults, networks, volumes);
-        Machines machines = new Machines(scope, defaults, images, requests);
+        Machines machines = new Machines(scope, defaults, images, requests, containers);
         StagedFiles files = new StagedFiles(scope, containers.all());
         warm = new WarmStarts(scope, defaults, containers, requests, machines, files);
-        lifecycle = new Lifecycle(client, containers, machines, files, warm, volumes);
+        HeldGuests guests = new HeldGuests(client, containers, machines, files);
+        Transitions transitions = new Transitions(containers, machines, files, warm, volumes);
+        Monitor monitor = new Monitor(client, containers, machines, guests, transitions);
+        Lifecycle lifecycle = new Lifecycle(client, containers, machines, guests, warm, transitions, monitor);
         ContainerViews views = new ContainerViews(containers, networks);
-        Monitor monitor = new Monitor(client, containers, lifecycle);
-        Logs logs = new Logs(client, lifecycle, warm);
+
+        Logs logs = new Logs(client, warm);
         sweeper = new Sweeper(lifecycle, views, networks, volumes, images);
         new ContainerEndpoints(
                         scope, images, containers, views, lifecycle, machines, networks, volumes, monitor, sweeper)
-                .addTo(server, new Attachments(client, containers, lifecycle, logs), logs);
+                .addTo(server, new Attachments(client, containers, monitor, logs), logs);
         new Execs(client, containers).addTo(server);
-        new Archives(client, containers, lifecycle, files).addTo(server);
+        new Archives(client, containers, monitor, guests, files).addTo(server);
         networks.addTo(server);
         volumes.addTo(server);
         try {
@@ -77,7 +80,7 @@ public final class ContainerApi {
     /** Returns the name of a container's VM. Fails for a container that has never started. */
     public String vmOf(String key) {
         Container container = containers.require(key);
-        if (!container.hasVm) {
+        if (!container.provisioned) {
             throw DockerException.conflict("container " + key + " has no disk yet: start it first");
         }
         return container.vm;
@@ -98,6 +101,7 @@ public final class ContainerApi {
     /** Removes the objects of tests, or all objects and the snapshots of warm starts. Fails if a container remains. */
     public void cleanUp(boolean everything) {
         warm.cancel();
+        sweeper.finishCleaners();
         Filters filters = everything ? new Filters(Map.of()) : Sweeper.OF_TESTS;
         sweeper.sweep(filters);
         networks.releaseBuiltIn();

@@ -63,15 +63,23 @@ record ContainerEndpoints(
         routes.put("POST /containers/*/unpause", (exchange, container) -> lifecycle.setPaused(container, false));
         routes.put("POST /containers/*/wait", this::await);
         routes.put("POST /containers/*/rename", (exchange, container) -> {
-            containers.locked(container, () -> containers.name(container, exchange.query("name")));
+            containers.locked(container, () -> {
+                if (container.provisioned
+                        && !WarmRules.namesOf(container, container).isEmpty()) {
+                    throw DockerException.unsupported(
+                            "renaming a container that has started on a user-defined network",
+                            "its peers would not learn the name. Create the container again");
+                }
+                containers.name(container, exchange.query("name"));
+            });
             containers.announce(container, "rename");
         });
-        routes.put(
-                "DELETE /containers/*",
-                (exchange, container) -> lifecycle.remove(container, exchange.flag("force"), exchange.flag("v")));
+        routes.put("DELETE /containers/*", (exchange, container) -> lifecycle
+                .transitions()
+                .remove(container, exchange.flag("force"), exchange.flag("v")));
         routes.forEach((route, handler) -> server.on(route, exchange -> {
             Container container = containers.require(exchange.name());
-            lifecycle.refresh(container);
+            monitor.refresh(container);
             handler.handle(exchange, container);
         }));
     }
@@ -124,7 +132,7 @@ record ContainerEndpoints(
         List<Container> stopped =
                 views.matching(filters).stream().filter(each -> !each.active()).toList();
         for (Container container : stopped) {
-            lifecycle.remove(container, false, false);
+            lifecycle.transitions().remove(container, false, false);
         }
         exchange.json(Map.of(
                 "SpaceReclaimed",

@@ -125,7 +125,7 @@ final class DockerNetworks {
         ObjectNode request = exchange.body();
         Container container = containers.require(request.path("Container").asText());
         containers.locked(container, () -> {
-            if (container.hasVm) {
+            if (container.provisioned) {
                 throw DockerException.unsupported(
                         "changing the networks of a container after its first start",
                         "create the container again with all its networks");

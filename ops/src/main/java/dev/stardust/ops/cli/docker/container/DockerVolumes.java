@@ -1,6 +1,7 @@
 package dev.stardust.ops.cli.docker.container;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.docker.http.DockerException;
 import dev.stardust.ops.cli.docker.http.DockerServer;
 import dev.stardust.ops.cli.docker.http.Exchange;
@@ -12,6 +13,7 @@ import dev.stardust.ops.cli.docker.state.Scope;
 import dev.stardust.ops.resource.Volumes;
 import java.io.IOException;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
@@ -86,7 +88,8 @@ final class DockerVolumes {
 
     /** Creates the missing volumes of a new container. The anonymous volumes of a test are the test's too. */
     void provideFor(Container container) {
-        volumesOf(container)
+        container
+                .volumes()
                 .forEach(name -> provide(
                         name, container.ofTest() && isRandom(name) ? Map.of(Container.TEST_LABEL, "true") : Map.of()));
     }
@@ -117,16 +120,9 @@ final class DockerVolumes {
         });
     }
 
-    private static List<String> volumesOf(Container container) {
-        return container.mounts.stream()
-                .filter(Container.Mount::isVolume)
-                .map(Container.Mount::source)
-                .toList();
-    }
-
     private List<String> users(Volume volume) {
         return containers.all().stream()
-                .filter(each -> volumesOf(each).contains(volume.name()))
+                .filter(each -> each.volumes().contains(volume.name()))
                 .map(each -> each.id)
                 .toList();
     }
@@ -141,7 +137,7 @@ final class DockerVolumes {
     }
 
     synchronized void removeAnonymous(Container removed) {
-        volumesOf(removed).stream()
+        removed.volumes().stream()
                 .distinct()
                 .flatMap(name -> records.find(name).stream())
                 .filter(volume ->
@@ -156,8 +152,19 @@ final class DockerVolumes {
                         && matches(volume, filters)
                         && users(volume).isEmpty())
                 .toList();
-        unused.forEach(this::remove);
-        return unused.stream().map(Volume::name).toList();
+        List<String> removed = new ArrayList<>();
+        for (Volume volume : unused) {
+            try {
+                remove(volume);
+                removed.add(volume.name());
+            } catch (CliException e) {
+                // A VM may still have the volume, such as one of an earlier gateway that has not expired yet.
+                if (e.exitCode() != CliException.CONFLICT) {
+                    throw e;
+                }
+            }
+        }
+        return removed;
     }
 
     private boolean matches(Volume volume, Filters filters) {

@@ -38,6 +38,7 @@ final class Donor {
     private static final int LIMIT_MINUTES = 10;
     private static final RetryPolicy SAMPLES = RetryPolicy.everyMs(2_000).within(Duration.ofMinutes(LIMIT_MINUTES));
     private static final int MAX_SNAPSHOT_ATTEMPTS = 3;
+    private static final int MAX_QUIET_SAMPLES = 30;
     private static final int MAX_PROC_BYTES = 4 << 20;
 
     /** The samples themselves cost an emulated guest about a tenth of its CPU. */
@@ -61,6 +62,7 @@ final class Donor {
     private final List<VmLog.Piece> pieces = new ArrayList<>();
     private volatile boolean cancelled;
     private VmLog reader;
+    private int quietSamples;
     private long[] lastTicks = {0, 0};
 
     Donor(ApiClient client, Machines machines, StagedFiles files, Container twin, ObjectNode request) {
@@ -73,7 +75,7 @@ final class Donor {
     }
 
     /** Returns a container with the same settings that expires, is isolated, and is known to no client. */
-    static Container twinOf(Container container, Scope scope) {
+    static Container twinOf(Container container, Scope scope, Set<String> aliases) {
         Container twin = new Container();
         twin.id = Scope.newId();
         twin.name = twin.id;
@@ -82,13 +84,13 @@ final class Donor {
         twin.config = container.config.deepCopy();
         twin.config.putObject("Labels").put(Container.TEST_LABEL, "true");
         twin.hostConfig = container.hostConfig.deepCopy().without("RestartPolicy");
-        twin.networks = Map.of(DockerNetworks.OF_DONORS, List.of());
+        twin.networks = Map.of(DockerNetworks.OF_DONORS, List.copyOf(aliases));
         return twin;
     }
 
     Snapshots.Snapshot save(String name) throws IOException, NotReadyException {
         requireWanted();
-        request.remove("aliases");
+
         machines.boot(twin, request);
         files.unpack(twin, guest, true);
         client.ask(Vms.RELEASE, null, twin.vm);
@@ -103,11 +105,17 @@ final class Donor {
                     new Snapshots.Create(name, MESSAGE, false, null, null, null, null, null, WarmStarts.SNAPSHOT_TTL_S),
                     "",
                     twin.vm);
-            if (!readLog()) {
+            boolean complete = false;
+            try {
+                complete = !readLog(); // A line from before the snapshot would be missing in every copy.
+            } finally {
+                if (!complete) {
+                    client.ask(Snapshots.REMOVE, null, name);
+                }
+            }
+            if (complete) {
                 return snapshot;
             }
-            // A line from before the snapshot would be missing in every copy.
-            client.ask(Snapshots.REMOVE, null, name);
         }
         throw new NotReadyException("its log does not pause long enough for a snapshot");
     }
@@ -130,11 +138,13 @@ final class Donor {
         throw new NotReadyException("the gateway waited " + LIMIT_MINUTES + " minutes for " + awaited);
     }
 
-    private Vms.Vm requireRunning() throws NotReadyException {
+    private Vms.Vm requireRunning() throws IOException, NotReadyException {
         Vms.Vm vm = client.ask(Vms.GET, null, twin.vm).vm();
-        if (StoppedStates.has(vm.state())) {
-            throw new NotReadyException("it exited" + (vm.exitCode() == null ? "" : " with code " + vm.exitCode())
-                    + " when it ran without a network");
+        if (vm.state().equals("ended") && vm.exitCode() != null) {
+            throw new NotReadyException("it exited with code " + vm.exitCode() + " when it ran without a network");
+        }
+        if (StoppedStates.has(vm.state()) || vm.state().equals("lost")) {
+            throw new IOException("its VM is " + vm.state() + ": " + vm.reason());
         }
 
         return vm;
@@ -150,6 +160,7 @@ final class Donor {
         boolean busy = ticks[0] - lastTicks[0] > QUIET_CPUS * (ticks[1] - lastTicks[1]);
         lastTicks = ticks;
         if (printed || busy) {
+            quietSamples = 0;
             return printed ? "its log to pause" : "its CPU to become idle";
         }
         Set<Integer> listening = listeningPorts(text("/proc/net/tcp") + text("/proc/net/tcp6"));
@@ -157,6 +168,9 @@ final class Donor {
         boolean ready = PortRelay.wantedBy(twin).isEmpty()
                 ? ports.stream().anyMatch(listening::contains)
                 : listening.containsAll(ports);
+        if (!ready && ++quietSamples == MAX_QUIET_SAMPLES) {
+            throw new NotReadyException("it has been idle for a minute, and does not listen on the ports " + ports);
+        }
         return ready ? null : "the ports " + ports + " to listen";
     }
 

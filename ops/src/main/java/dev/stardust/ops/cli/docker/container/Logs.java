@@ -19,11 +19,20 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /** Serves the log of a container. After a warm start, it begins with the log of the snapshot's VM. */
-record Logs(ApiClient client, Lifecycle lifecycle, WarmStarts warm) {
+record Logs(ApiClient client, WarmStarts warm) {
     /** A client that waits for a line gets it quickly, and one that follows a quiet log costs little. */
     private static final RetryPolicy FOLLOW = RetryPolicy.everyMs(10).growing(1.1, Duration.ofMillis(250));
 
     void serve(Exchange exchange, Container container) throws IOException {
+        container.followers.incrementAndGet();
+        try {
+            write(exchange, container);
+        } finally {
+            container.followers.decrementAndGet();
+        }
+    }
+
+    private void write(Exchange exchange, Container container) throws IOException {
         if (!exchange.flag("stdout") && !exchange.flag("stderr")) {
             throw DockerException.invalid("Bad parameters: you must choose at least one stream");
         }
@@ -49,8 +58,8 @@ record Logs(ApiClient client, Lifecycle lifecycle, WarmStarts warm) {
                     retry = FOLLOW.start();
                 }
             } catch (CliException e) {
-                // A host that is taking the VM over may not have its log yet.
-                lifecycle.refresh(container);
+                // The node may be restarting, or the VM may be changing hosts.
+
                 if (e.isPermanent() || !(follows || container.removal.isDone())) {
                     throw e;
                 }
@@ -68,7 +77,7 @@ record Logs(ApiClient client, Lifecycle lifecycle, WarmStarts warm) {
     }
 
     private Reader reader(Container container, Optional<Instant> since, boolean timed, int tail) throws IOException {
-        if (!container.hasVm || container.status == Container.Status.created) {
+        if (!container.provisioned || container.status == Container.Status.created) {
             AtomicBoolean pending = new AtomicBoolean(container.runsCleaner() && container.active());
             return (out, errors) -> {
                 boolean any = pending.getAndSet(false);

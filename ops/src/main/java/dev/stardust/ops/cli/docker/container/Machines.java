@@ -24,10 +24,12 @@ final class Machines {
     private final ApiClient client;
     private final GuestDefaults defaults;
     private final Images images;
+    private final Containers containers;
     private final VmRequests requests;
     private final Set<String> expiring = ConcurrentHashMap.newKeySet();
 
-    Machines(Scope scope, GuestDefaults defaults, Images images, VmRequests requests) {
+    Machines(Scope scope, GuestDefaults defaults, Images images, VmRequests requests, Containers containers) {
+        this.containers = containers;
         this.scope = scope;
         client = scope.client();
         this.defaults = defaults;
@@ -38,7 +40,35 @@ final class Machines {
     /** Returns the translation's warnings, or fails for a setting that cannot work. */
     List<String> check(Container container) throws IOException {
         HostAbilities hosts = HostAbilities.of(scope);
-        return requests.of(container, hosts, hosts.choosesContainer(defaults)).warnings();
+        return requests.check(container, hosts, hosts.choosesContainer(defaults));
+    }
+
+    /** Runs the steps that create a container's VM. The records let the next gateway discard a VM that is incomplete. */
+    void provision(Container container, Containers.Step steps) throws IOException {
+        discard(container);
+        container.hasVm = true;
+        containers.save(container);
+        try {
+            steps.run();
+        } catch (IOException | RuntimeException e) {
+            try {
+                discard(container);
+            } catch (CliException later) {
+                e.addSuppressed(later);
+            }
+            throw e;
+        }
+        container.provisioned = true;
+        containers.save(container);
+    }
+
+    /** Removes what remains of an incomplete VM. */
+    void discard(Container container) {
+        if (container.hasVm) {
+            remove(container.vm);
+            container.hasVm = false;
+            containers.save(container);
+        }
     }
 
     /** Creates the container's VM with its command held. */
@@ -46,7 +76,7 @@ final class Machines {
         HostAbilities hosts = HostAbilities.of(scope);
         boolean asContainer = hosts.choosesContainer(defaults);
         try {
-            boot(container, requests.of(container, hosts, asContainer).vm());
+            boot(container, requests.of(container, hosts, asContainer));
         } catch (CliException e) {
             // Containers refuse some images and volumes that VMs accept.
             if (!asContainer
@@ -56,7 +86,8 @@ final class Machines {
                 throw e;
             }
             LOG.info("{} starts as a VM, because it cannot run as a container: {}", container.name, e.getMessage());
-            boot(container, requests.of(container, hosts, false).vm());
+            remove(container.vm);
+            boot(container, requests.of(container, hosts, false));
         }
     }
 
@@ -65,22 +96,12 @@ final class Machines {
         run(vm.put("image", images.require(container.imageId).name()).put(Vms.HOLD, true));
     }
 
-    /** Sends {@code POST /vms}, and leaves no VM behind if that fails. */
+    /** Sends {@code POST /vms}. A failure may leave the VM behind. */
     void run(ObjectNode vm) {
-        String name = vm.path("name").asText();
-        try {
-            if (vm.has("ttlS")) {
-                expiring.add(name);
-            }
-            Jobs.result(client, Vms.RUN, vm, "");
-        } catch (CliException e) {
-            try {
-                remove(name);
-            } catch (CliException later) {
-                e.addSuppressed(later);
-            }
-            throw e;
+        if (vm.has("ttlS")) {
+            expiring.add(vm.path("name").asText());
         }
+        Jobs.result(client, Vms.RUN, vm, "");
     }
 
     /** Returns empty if the cluster has no such VM. */
@@ -102,8 +123,12 @@ final class Machines {
 
     /** A VM whose removal fails is left to expire. */
     void remove(String vm) {
-        expiring.remove(vm);
+        endRenewals(vm);
         scope.remove(Vms.REMOVE, "force=true", vm);
+    }
+
+    void endRenewals(String vm) {
+        expiring.remove(vm);
     }
 
     void renewAll() {

@@ -17,6 +17,7 @@ import java.security.MessageDigest;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -74,7 +75,7 @@ final class StagedFiles {
                 out.setLongFileMode(TarArchiveOutputStream.LONGFILE_POSIX);
                 out.setBigNumberMode(TarArchiveOutputStream.BIGNUMBER_POSIX);
                 for (TarArchiveEntry entry = in.getNextEntry(); entry != null; entry = in.getNextEntry()) {
-                    Matcher path = IN_MEMORY.matcher((directory + "/" + entry.getName()).replaceAll("/+(\\./+)*", "/"));
+                    Matcher path = IN_MEMORY.matcher(absolute(directory, entry));
                     if (path.matches() && !entry.isLink()) {
                         any = true;
                         entry.setName(path.group(1).substring(1));
@@ -103,23 +104,54 @@ final class StagedFiles {
     /** Returns a hash of the staged files, their owners and their modes. Their times differ in each run of a test. */
     String digest(Container container) throws IOException {
         List<Object> entries = new ArrayList<>();
+        forEach(container, (entry, in) -> {
+            MessageDigest content = Sha256.begin();
+            in.transferTo(new DigestOutputStream(OutputStream.nullOutputStream(), content));
+            entries.add(List.of(
+                    entry.getName(),
+                    entry.getLinkFlag(),
+                    entry.getLinkName(),
+                    entry.getMode(),
+                    entry.getLongUserId(),
+                    entry.getLongGroupId(),
+                    Sha256.end(content)));
+        });
+        return Sha256.of(Json.of(entries).toString());
+    }
+
+    interface ContentReader {
+        void read(TarArchiveEntry entry, InputStream content) throws IOException;
+    }
+
+    /** Reads the files that wait for the first boot. */
+    void forEach(Container container, ContentReader reader) throws IOException {
         for (Path archive : archives(container, FIRST_BOOT)) {
-            try (TarArchiveInputStream in = open(archive)) {
-                for (TarArchiveEntry entry = in.getNextEntry(); entry != null; entry = in.getNextEntry()) {
-                    MessageDigest content = Sha256.begin();
-                    in.transferTo(new DigestOutputStream(OutputStream.nullOutputStream(), content));
-                    entries.add(List.of(
-                            entry.getName(),
-                            entry.getLinkFlag(),
-                            entry.getLinkName(),
-                            entry.getMode(),
-                            entry.getLongUserId(),
-                            entry.getLongGroupId(),
-                            Sha256.end(content)));
-                }
+            forEach(archive, reader);
+        }
+    }
+
+    private static void forEach(Path archive, ContentReader reader) throws IOException {
+        try (TarArchiveInputStream in = open(archive)) {
+            for (TarArchiveEntry entry = in.getNextEntry(); entry != null; entry = in.getNextEntry()) {
+                reader.read(entry, in);
             }
         }
-        return Sha256.of(Json.of(entries).toString());
+    }
+
+    /** Returns whether an archive for the root directory writes to one of the container's volumes or binds. */
+    static boolean reachesMount(Container container, Path archive) throws IOException {
+        AtomicBoolean reaches = new AtomicBoolean();
+        forEach(archive, (entry, content) -> {
+            if (container.mounts.stream()
+                    .anyMatch(mount -> (absolute("/", entry) + "/").startsWith(mount.target() + "/"))) {
+                reaches.set(true);
+            }
+        });
+        return reaches.get();
+    }
+
+    private static String absolute(String directory, TarArchiveEntry entry) {
+        return (directory + "/" + entry.getName()).replaceAll("/+(\\./+)*", "/");
     }
 
     void copy(Container from, Container to) throws IOException {

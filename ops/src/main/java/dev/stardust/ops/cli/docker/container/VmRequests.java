@@ -15,6 +15,7 @@ import dev.stardust.ops.cli.vm.HostDirectoryPlacement;
 import dev.stardust.ops.compose.ComposeOptions;
 import dev.stardust.ops.compose.StoredValue;
 import dev.stardust.ops.compose.Translation;
+import dev.stardust.ops.tools.copy.DirectoryValue;
 import dev.stardust.vm.spec.network.ClusterInterface;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -29,14 +30,19 @@ import java.util.stream.Stream;
 /** Translates a container into the body of {@code POST /vms}. */
 final class VmRequests {
     private static final String FILE = "container.json";
-    private static final Pattern POSITION = Pattern.compile("container\\.json[:0-9]*: (services\\.guest[.:] ?)?");
+
+    /** The translation drops an alias that equals the name of the service, so no user should choose this one. */
+    private static final String SERVICE = "x0-docker-guest";
+
+    private static final Pattern POSITION =
+            Pattern.compile("container\\.json[:0-9]*: (services\\." + SERVICE + "[.:] ?)?");
 
     /** Only the entries of a deployment have these. */
     private static final List<String> OF_DEPLOYMENTS =
             List.of("freshDisk", "recreate", "pruneReplicas", "imageVolumes");
 
-    /** @param vm the request without its image */
-    record Request(ObjectNode vm, List<String> warnings) {}
+    /** @param host the host that shares its directories, or null */
+    private record Translated(Translation translation, String host) {}
 
     private final Scope scope;
     private final GuestDefaults defaults;
@@ -50,20 +56,33 @@ final class VmRequests {
         this.volumes = volumes;
     }
 
-    /** Creates the missing bound directories, and stores the copies of those that the cluster cannot share. */
-    Request of(Container container, HostAbilities hosts, boolean asContainer) throws IOException {
+    /** Returns the warnings of the translation. Fails for a setting that cannot work. */
+    List<String> check(Container container, HostAbilities hosts, boolean asContainer) throws IOException {
+        return translate(container, hosts, asContainer).translation().warnings().stream()
+                .map(VmRequests::withoutPositions)
+                .toList();
+    }
+
+    /** Creates the missing bound directories. */
+    private Translated translate(Container container, HostAbilities hosts, boolean asContainer) throws IOException {
         String file = escaped(file(container, hosts)).toString();
-        Translation translation = translate(file, scope.directory(), asContainer);
-        String host = null;
+        Translation live = translate(file, scope.directory(), asContainer);
         try {
-            host = share(translation);
+            return new Translated(live, share(live));
         } catch (CliException e) {
             // The translation copies the read-only binds below the project's directory.
-            translation = translate(file, scope.directory().getRoot(), asContainer);
-            if (!translation.hostPaths().isEmpty()) {
+            Translation copying = translate(file, scope.directory().getRoot(), asContainer);
+            if (!copying.hostPaths().isEmpty()) {
                 throw e;
             }
+            return new Translated(copying, null);
         }
+    }
+
+    /** Returns the request without its image, and stores the copies of the binds that the cluster cannot share. */
+    ObjectNode of(Container container, HostAbilities hosts, boolean asContainer) throws IOException {
+        Translated translated = translate(container, hosts, asContainer);
+        Translation translation = translated.translation();
         for (StoredValue value : translation.values()) {
             String secret =
                     scope.name(scope.id() + "-" + Sha256.of(value.name()).substring(0, Container.SHORT_ID));
@@ -75,8 +94,8 @@ final class VmRequests {
         ObjectNode vm = (ObjectNode) Json.of(translation.plain()).at("/vms/0");
         vm.remove(OF_DEPLOYMENTS);
         vm.put("name", container.vm).putObject("labels").put("docker", container.id.substring(0, Container.SHORT_ID));
-        if (host != null) {
-            vm.put("host", host);
+        if (translated.host() != null) {
+            vm.put("host", translated.host());
         }
         if (container.hostConfig.path("Memory").asLong() == 0) {
             vm.put("memory", defaults.memory());
@@ -87,11 +106,7 @@ final class VmRequests {
         if (usesNat(container, hosts)) {
             vm.putArray("networks").addObject();
         }
-        return new Request(
-                vm,
-                translation.warnings().stream()
-                        .map(VmRequests::withoutPositions)
-                        .toList());
+        return vm;
     }
 
     private static boolean usesNat(Container container, HostAbilities hosts) {
@@ -105,7 +120,9 @@ final class VmRequests {
                 Files.createDirectories(path);
             }
             host = HostDirectoryPlacement.localHost(
-                    scope.client(), path, "mount it read-only so that it is copied, or use a volume");
+                    scope.client(),
+                    path,
+                    "use a volume. A read-only mount of at most " + DirectoryValue.LIMITS + " is copied instead");
         }
         return host;
     }
@@ -113,7 +130,7 @@ final class VmRequests {
     private ObjectNode file(Container container, HostAbilities hosts) {
         ObjectNode file = Json.object();
         ObjectNode service = ComposeService.of(container);
-        file.putObject("services").set("guest", service);
+        file.putObject("services").set(SERVICE, service);
         if (container.networks.containsKey(DockerNetworks.NONE)
                 || container.networks.isEmpty()
                 || usesNat(container, hosts)) {

@@ -1,11 +1,16 @@
 package dev.stardust.ops.cli.docker.container;
 
 import dev.stardust.ops.cli.docker.http.Json;
-import java.util.HashSet;
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeSet;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Decides whether a container's first start is the same as that of any other container with its settings. */
@@ -16,10 +21,12 @@ final class WarmRules {
     static final List<String> OWN_FIELDS =
             List.of("name", "labels", "networks", "aliases", "egress", "restart", "ttlS");
 
+    private static final Pattern WORD = Pattern.compile("[A-Za-z0-9_.-]{1,253}");
+
     private WarmRules() {}
 
     /** Returns why a container cannot resume from a snapshot. */
-    static Optional<String> whyCold(Container container, List<Container> all) {
+    static Optional<String> whyCold(Container container) {
         if ("false".equals(container.labels().get(LABEL))) {
             return Optional.of("it has the label " + LABEL + "=false");
         } else if (!container.mounts.isEmpty()) {
@@ -35,8 +42,7 @@ final class WarmRules {
         } else if (!Json.isUnset(container.hostConfig.path("ExtraHosts"))) {
             return Optional.of("it has extra hosts, which it may need in order to start");
         }
-        return peerIn(container, all)
-                .map(name -> "its settings name " + name + ", which it may need in order to start");
+        return Optional.empty();
     }
 
     /** Returns the published ports, which a client will wait for, or else the exposed ones. */
@@ -49,20 +55,38 @@ final class WarmRules {
         return published.isEmpty() ? PortRelay.exposedBy(container) : published;
     }
 
-    /** A service that starts without its peers might give up on them, or cache their absence. */
-    private static Optional<String> peerIn(Container container, List<Container> all) {
-        String settings = (container.command() + " "
-                        + ContainerRequest.variables(container.config.path("Env"))
-                                .values())
-                .toLowerCase(Locale.ROOT);
-        Set<String> words = new HashSet<>(List.of(settings.split("[^a-z0-9_.-]+")));
-        return all.stream()
-                .filter(other -> !other.id.equals(container.id))
-                .flatMap(other -> other.networks.entrySet().stream()
-                        .filter(network -> !network.getKey().equals(DockerNetworks.BRIDGE)
-                                && container.networks.containsKey(network.getKey()))
-                        .flatMap(network -> Stream.concat(Stream.of(other.name), network.getValue().stream())))
-                .filter(name -> words.contains(name.toLowerCase(Locale.ROOT)))
-                .findFirst();
+    /**
+     * Returns the names in a container's networks that its command, its variables or its files contain. A service that starts without its peers might give up on them, and one
+     * may need its own name.
+     */
+    static Set<String> namedBy(Container container, List<Container> all, StagedFiles files) throws IOException {
+        Set<String> names = all.stream()
+                .flatMap(other -> namesOf(other, container).stream())
+                .collect(Collectors.toSet());
+        Set<String> found = new TreeSet<>();
+        StagedFiles.ContentReader search = (entry, content) -> {
+            new java.util.Scanner(content, StandardCharsets.ISO_8859_1)
+                    .findAll(WORD)
+                    .map(word -> word.group().toLowerCase(Locale.ROOT))
+                    .filter(names::contains)
+                    .forEach(found::add);
+        };
+        if (!names.isEmpty()) {
+            String settings = container.command() + " "
+                    + ContainerRequest.variables(container.config.path("Env")).values();
+            search.read(null, new ByteArrayInputStream(settings.getBytes(StandardCharsets.UTF_8)));
+            files.forEach(container, search);
+        }
+        return found;
+    }
+
+    /** Returns the names by which a client reaches a container. */
+    static Set<String> namesOf(Container container, Container client) {
+        return container.networks.entrySet().stream()
+                .filter(network -> !network.getKey().equals(DockerNetworks.BRIDGE)
+                        && client.networks.containsKey(network.getKey()))
+                .flatMap(network -> Stream.concat(Stream.of(container.name), network.getValue().stream()))
+                .map(name -> name.toLowerCase(Locale.ROOT))
+                .collect(Collectors.toSet());
     }
 }

@@ -21,6 +21,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
@@ -83,9 +84,8 @@ final class WarmStarts {
 
     /** Creates and starts the container's VM, or returns false if it must start cold. The caller holds its lock. */
     boolean resume(Container container) throws IOException {
-        Optional<String> reason = defaults.warm()
-                ? WarmRules.whyCold(container, containers.all())
-                : Optional.of("the gateway runs without --warm");
+        Optional<String> reason =
+                defaults.warm() ? WarmRules.whyCold(container) : Optional.of("the gateway runs without --warm");
         if (reason.isEmpty()) {
             reason = tryResume(container);
         }
@@ -107,13 +107,24 @@ final class WarmStarts {
             return Optional.of(
                     "no host can join a cluster network, which isolates the VM of a snapshot: see 'stardust doctor'");
         }
-        ObjectNode vm = requests.of(container, hosts, false).vm();
+        Set<String> own = WarmRules.namesOf(container, container);
+        Set<String> named = WarmRules.namedBy(container, containers.all(), files);
+        Optional<String> peer =
+                named.stream().filter(each -> !own.contains(each)).findFirst();
+        if (peer.isPresent()) {
+            return Optional.of("its settings or files name " + peer.get() + ", which it may need in order to start");
+        }
+        ObjectNode vm = requests.of(container, hosts, false);
         ObjectNode shared = vm.deepCopy().remove(WarmRules.OWN_FIELDS);
         // The token keys the hash, so that a snapshot's name cannot confirm a guessed password.
         String name = scope.name(
                 KIND,
                 client.keyedHash(Json.of(List.of(
-                                container.imageId, shared, WarmRules.awaitedPorts(container), files.digest(container)))
+                                container.imageId,
+                                shared,
+                                named,
+                                WarmRules.awaitedPorts(container),
+                                files.digest(container)))
                         .toString()));
         if (pending.containsKey(name)) {
             return Optional.of("its snapshot is still being prepared");
@@ -121,14 +132,12 @@ final class WarmStarts {
         Optional<Snapshots.Snapshot> snapshot =
                 stored().filter(each -> each.name().equals(name)).findAny();
         if (snapshot.isEmpty()) {
-            return Optional.of(prepare(name, container, hosts));
+            return Optional.of(prepare(name, container, hosts, named));
         }
         try {
-            resumeFrom(snapshot.get(), container, vm);
+            machines.provision(container, () -> resumeFrom(snapshot.get(), container, vm));
             return Optional.empty();
         } catch (IOException | CliException e) {
-            machines.remove(container.vm);
-            container.hasVm = false;
             return Optional.of("cannot resume from " + name + ": " + e.getMessage());
         }
     }
@@ -139,8 +148,6 @@ final class WarmStarts {
             vm.putArray("egress").add("0.0.0.0/0"); // A copy would inherit the donor's isolation.
         }
         String now = Instant.now().toString();
-        container.hasVm = true;
-        containers.save(container);
         machines.run(vm);
         String key = snapshot.name() + snapshot.made();
         DonorLog log = cachedLog(key);
@@ -181,7 +188,8 @@ final class WarmStarts {
     }
 
     /** Queues a donor if possible, and returns why this start is cold. */
-    private String prepare(String name, Container container, HostAbilities hosts) throws IOException {
+    private String prepare(String name, Container container, HostAbilities hosts, Set<String> aliases)
+            throws IOException {
         Optional<Failure> failure = failures.find(name)
                 .filter(last -> last.timeS() + SNAPSHOT_TTL_S > Instant.now().getEpochSecond());
         if (failure.isPresent()) {
@@ -191,9 +199,8 @@ final class WarmStarts {
         if (pending.size() >= MAX_SNAPSHOTS) {
             return MAX_SNAPSHOTS + " other snapshots are waiting to be prepared";
         }
-        Container twin = Donor.twinOf(container, scope);
-        Donor donor = new Donor(
-                client, machines, files, twin, requests.of(twin, hosts, false).vm());
+        Container twin = Donor.twinOf(container, scope, aliases);
+        Donor donor = new Donor(client, machines, files, twin, requests.of(twin, hosts, false));
         files.copy(container, twin);
         if (pending.putIfAbsent(name, donor) == null) {
             show(name, container.image(), "preparing", null);

@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli.docker.container;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.ops.apiclient.ApiClient;
 import dev.stardust.ops.cli.docker.image.Images;
@@ -10,11 +11,14 @@ import dev.stardust.ops.resource.Tokens;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
+import java.util.List;
 
 /** The parts of a gateway that need no node. JSON is written with single quotes. */
 final class Fixture {
     static final String IMAGE = "{'Entrypoint':['entry'],'Cmd':['serve'],'Env':['A=image','B=image'],'User':'app',"
             + "'ExposedPorts':{'80/tcp':{},'53/udp':{}},'Volumes':{'/data':{}},'Labels':{'org.testcontainers':'true'}}";
+
+    private static final HostAbilities HOSTS = new HostAbilities(true, true, true);
 
     final Scope scope;
     final Containers containers;
@@ -50,13 +54,20 @@ final class Fixture {
         return container;
     }
 
-    VmRequests.Request translate(String fields) throws IOException {
+    JsonNode translate(String fields) throws IOException {
         return translate(container(fields));
     }
 
-    VmRequests.Request translate(Container container) throws IOException {
+    JsonNode translate(Container container) throws IOException {
+        return requests().of(container, HOSTS, false);
+    }
+
+    List<String> warnings(String fields) throws IOException {
+        return requests().check(container(fields), HOSTS, false);
+    }
+
+    private VmRequests requests() {
         return new VmRequests(
-                        scope, new GuestDefaults(true, GuestDefaults.Isolation.auto, "700MiB", 60), networks, volumes)
-                .of(container, new HostAbilities(true, true, true), false);
+                scope, new GuestDefaults(true, GuestDefaults.Isolation.auto, "700MiB", 60), networks, volumes);
     }
 }

@@ -20,7 +20,7 @@ class StoredContainersTest {
             {'version':1,'key':'abc','value':{'id':'abc','vm':'dk-abc','imageId':'sha256:1','created':'2027-01-01T00:00:00Z',
             'config':{'Image':'app','Cmd':['serve']},'hostConfig':{'AutoRemove':false},
             'mounts':[{'type':'volume','source':'data','target':'/data','readOnly':false,'copies':true}],'name':'web',
-            'networks':{'bridge':[]},'status':'running','hasVm':true,'exitCode':0,'error':'',
+            'networks':{'bridge':[]},'status':'running','hasVm':true,'provisioned':true,'exitCode':0,'error':'',
             'startedAt':'2027-01-01T00:00:01Z','finishedAt':'0001-01-01T00:00:00Z',
             'ports':[{'address':'127.0.0.1','hostPort':8080,'guestPort':80}]}}""";
 

@@ -42,27 +42,25 @@ class TranslationOfContainersTest {
     void theCommandIsCompletedFromTheImageAsInDocker(String fields, String command) throws IOException {
         assertEquals(
                 List.of(command.split(" ")),
-                Json.strings(gateway.translate(fields).vm().path("command")));
+                Json.strings(gateway.translate(fields).path("command")));
     }
 
     @Test
     void valuesStayText() throws IOException {
-        JsonNode vm = gateway.translate("'Env':['B=${HOME} $$ \\n: #','C=010','UNSET'],'Cmd':['$A','a b','true']")
-                .vm();
+        JsonNode vm = gateway.translate("'Env':['B=${HOME} $$ \\n: #','C=010','UNSET'],'Cmd':['$A','a b','true']");
         assertEquals(Map.of("A", "image", "B", "${HOME} $$ \n: #", "C", "010"), Json.texts(vm.path("env")));
         assertEquals(List.of("entry", "$A", "a b", "true"), Json.strings(vm.path("command")));
     }
 
     @Test
     void onlyTheGuestsOfTestsExpire() throws IOException {
-        assertEquals(60, gateway.translate(TEST).vm().path("ttlS").asInt());
-        assertFalse(gateway.translate("").vm().has("ttlS"), "the image's label does not count");
+        assertEquals(60, gateway.translate(TEST).path("ttlS").asInt());
+        assertFalse(gateway.translate("").has("ttlS"), "the image's label does not count");
     }
 
     @Test
     void allNamesHaveTheTokensPrefix() throws IOException {
-        JsonNode vm =
-                gateway.translate("'HostConfig':{'Binds':['My_data:/srv:ro']}").vm();
+        JsonNode vm = gateway.translate("'HostConfig':{'Binds':['My_data:/srv:ro']}");
         for (String name : List.of("/name", "/networks/0/name", "/volumes/0/name")) {
             assertTrue(vm.at(name).asText().startsWith("ci-dk-"), vm.toString());
         }
@@ -132,11 +130,7 @@ class TranslationOfContainersTest {
     void aSettingWithoutEffectGetsAWarning() throws IOException {
         assertEquals(
                 List.of(),
-                gateway.translate("'HostConfig':{'MemorySwappiness':-1,'CpuShares':0,'Dns':[],'Isolation':''}")
-                        .warnings());
-        assertTrue(gateway.translate("'HostConfig':{'CpuShares':5}")
-                .warnings()
-                .get(0)
-                .startsWith("cpu_shares: has no effect"));
+                gateway.warnings("'HostConfig':{'MemorySwappiness':-1,'CpuShares':0,'Dns':[],'Isolation':''}"));
+        assertTrue(gateway.warnings("'HostConfig':{'CpuShares':5}").get(0).startsWith("cpu_shares: has no effect"));
     }
 }

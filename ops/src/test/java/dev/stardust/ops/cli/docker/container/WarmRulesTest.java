@@ -14,7 +14,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveOutputStream;
@@ -33,7 +32,7 @@ class WarmRulesTest {
     }
 
     private String whyCold(String fields) {
-        return WarmRules.whyCold(gateway.container(fields), List.of()).orElse("warm");
+        return WarmRules.whyCold(gateway.container(fields)).orElse("warm");
     }
 
     @Test
@@ -46,22 +45,25 @@ class WarmRulesTest {
     }
 
     @Test
-    void aServiceThatNamesAPeerStartsCold() {
+    void namesOfPeersAreFoundInVariablesAndFiles() throws IOException {
         Container app = gateway.container("'Env':['URL=postgres://DB:5432/x']");
-        Container database = gateway.container("");
+        Container database = staged("app.yml", "host: app\nother: dbs", 0644, 1);
         app.networks = Map.of("test", List.of("app"));
         database.networks = Map.of("test", List.of("db"));
-        assertTrue(WarmRules.whyCold(app, List.of(app, database)).orElseThrow().contains("name db"));
-        assertEquals(Optional.empty(), WarmRules.whyCold(database, List.of(app, database)));
+        List<Container> all = List.of(app, database);
+        assertEquals(Set.of("db"), WarmRules.namedBy(app, all, files));
+        assertEquals(Set.of("app"), WarmRules.namedBy(database, all, files));
+        app.networks = Map.of("another", List.of("app"));
+        assertEquals(Set.of(), WarmRules.namedBy(database, all, files));
     }
 
     @Test
     void aDonorExpiresAndHasNoEgress() throws IOException {
-        Container twin =
-                Donor.twinOf(gateway.container("'HostConfig':{'RestartPolicy':{'Name':'always'}}"), gateway.scope);
-        JsonNode vm = gateway.translate(twin).vm();
+        Container twin = Donor.twinOf(
+                gateway.container("'HostConfig':{'RestartPolicy':{'Name':'always'}}"), gateway.scope, Set.of());
+        JsonNode vm = gateway.translate(twin);
         assertEquals("none", vm.path("egress").asText());
-        assertNotEquals(gateway.translate("").vm().path("networks"), vm.path("networks"));
+        assertNotEquals(gateway.translate("").path("networks"), vm.path("networks"));
         assertTrue(vm.has("ttlS") && !vm.has("restart") && !vm.has("ports"), vm.toString());
     }
 
@@ -75,6 +77,10 @@ class WarmRulesTest {
     }
 
     private String digest(String name, String content, int mode, long timeMs) throws IOException {
+        return files.digest(staged(name, content, mode, timeMs));
+    }
+
+    private Container staged(String name, String content, int mode, long timeMs) throws IOException {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         try (TarArchiveOutputStream tar = new TarArchiveOutputStream(bytes)) {
             TarArchiveEntry entry = new TarArchiveEntry(name);
@@ -87,7 +93,7 @@ class WarmRulesTest {
         }
         Container container = gateway.container("");
         files.stage(container, files.receive(new ByteArrayInputStream(bytes.toByteArray())));
-        return files.digest(container);
+        return container;
     }
 
     @Test
