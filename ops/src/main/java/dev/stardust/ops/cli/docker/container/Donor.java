@@ -32,7 +32,7 @@ import org.slf4j.LoggerFactory;
  * to the service. Its snapshot therefore holds no client's data.
  */
 final class Donor {
-    static final String MESSAGE = "warm start of the Docker API";
+    private static final String MESSAGE = "warm start of the Docker API";
 
     private static final Logger LOG = LoggerFactory.getLogger(Donor.class);
     private static final int LIMIT_MINUTES = 10;

@@ -9,28 +9,26 @@ import dev.stardust.ops.tools.copy.AgentCommand;
 import dev.stardust.ops.tools.copy.ContentSource;
 import dev.stardust.ops.tools.copy.ContentTarget;
 import dev.stardust.ops.tools.copy.Copy;
-import dev.stardust.ops.tools.copy.CopyException;
+import dev.stardust.ops.tools.copy.FileStatus;
 import dev.stardust.ops.tools.copy.Source;
 import dev.stardust.ops.tools.copy.Target;
-import dev.stardust.vm.guest.agent.ArchiveEntry;
-import dev.stardust.vm.guest.agent.ArchiveRecord;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
 import java.io.UncheckedIOException;
-import java.nio.charset.StandardCharsets;
 import java.time.Instant;
+import java.util.Optional;
 
 /** Copies files between a guest and tar archives, with the guest agent. */
 record GuestFiles(ApiClient client, String vm) {
     /** Unpacks an archive, which may be compressed, into an existing directory. */
     void unpack(InputStream archive, String directory) throws IOException {
         try (Target target = AgentCommand.target(GuestProgram.start(client, vm, AgentCommand.unpacking(directory)))) {
-            ArchiveEntry there = target.place();
-            if (!there.isDirectory()) {
-                throw there.isThere()
+            FileStatus there = FileStatus.at(target);
+            if (!there.directory()) {
+                throw there.exists()
                         ? DockerException.invalid("extraction point is not a directory")
                         : missing(directory);
             }
@@ -68,32 +66,29 @@ record GuestFiles(ApiClient client, String vm) {
 
     /** Returns the value of Docker's {@code X-Docker-Container-Path-Stat}, before its encoding. */
     ObjectNode stat(String path) throws IOException {
-        ArchiveEntry entry;
+        Optional<FileStatus> found;
         try (Source source = source(path, isDirectory(path))) {
-            ArchiveRecord first = source.next();
-            if (first.type() != ArchiveRecord.ENTRY) {
-                source.finish();
-            }
-            entry = ArchiveEntry.of(first);
-        } catch (CopyException e) {
-            if (resolve(path).isThere()) {
-                throw e;
-            }
-            throw missing(path);
+            found = FileStatus.first(source);
         }
+        if (found.isEmpty()) {
+            throw resolve(path).exists()
+                    ? new DockerException(500, "cannot read " + path + " in container " + vm)
+                    : missing(path);
+        }
+        FileStatus entry = found.get();
         // The type bits are those of Go's FileMode.
-        long type = entry.isDirectory() ? 1L << 31 : entry.isLink() ? 1L << 27 : 0;
+        long type = entry.directory() ? 1L << 31 : entry.link() ? 1L << 27 : 0;
         return Json.object()
                 .put("name", path.endsWith("/.") ? "." : nameOf(path))
                 .put("size", entry.size())
-                .put("mode", type | (entry.mode() & 0777))
+                .put("mode", type | entry.permissions())
                 .put("mtime", Instant.ofEpochSecond(entry.seconds()).toString())
-                .put("linkTarget", entry.isLink() ? new String(resolve(path).path(), StandardCharsets.UTF_8) : "");
+                .put("linkTarget", entry.link() ? resolve(path).path() : "");
     }
 
-    private ArchiveEntry resolve(String path) throws IOException {
+    private FileStatus resolve(String path) throws IOException {
         try (Target target = AgentCommand.target(GuestProgram.start(client, vm, AgentCommand.unpacking(path)))) {
-            return target.place();
+            return FileStatus.at(target);
         }
     }
 

@@ -232,12 +232,13 @@ final class WarmStarts {
         show(name, image, problem == null ? "ready" : "failed", problem);
     }
 
-    /** Returns the snapshots of all gateways with this prefix. A snapshot that a user has protected is the user's. */
+    /** Returns the snapshots of all gateways with this prefix. */
     private Stream<Snapshots.Snapshot> stored() {
         return Stream.of(client.ask(Snapshots.LIST, null))
-                .filter(each -> each.name().startsWith(scope.name(KIND)) && Donor.MESSAGE.equals(each.message()));
+                .filter(each -> each.name().startsWith(scope.name(KIND)));
     }
 
+    /** A snapshot that a user has protected, or whose time to live is gone, is kept. */
     private Stream<Snapshots.Snapshot> removable() {
         return stored().filter(each -> each.expires() != null && !each.notes().contains(Snapshots.PROTECTED));
     }
