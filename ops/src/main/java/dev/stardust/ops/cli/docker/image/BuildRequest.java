@@ -22,6 +22,7 @@ import java.util.regex.Pattern;
 record BuildRequest(
         List<String> tags,
         String dockerfile,
+        String target,
         Map<String, String> arguments,
         List<String> options,
         boolean pull,
@@ -66,9 +67,6 @@ record BuildRequest(
         List<String> options = new ArrayList<>();
         arguments.forEach((name, value) -> options.add("--build-arg=" + name + "=" + value));
         map(exchange, "labels").forEach((name, value) -> options.add("--label=" + name + "=" + value));
-        if (!exchange.query("target").isEmpty()) {
-            options.add("--target=" + exchange.query("target"));
-        }
         if (exchange.flag("nocache")) {
             options.add("--no-cache");
         }
@@ -78,6 +76,7 @@ record BuildRequest(
                         .map(tag -> ImageNames.newTag(tag, ""))
                         .toList(),
                 exchange.query("dockerfile"),
+                exchange.query("target"),
                 arguments,
                 options,
                 exchange.flag("pull"),

@@ -38,17 +38,21 @@ record Builds(Scope scope, ImageCatalog catalog, ImageFiles files) {
         try (TempDirectory work = files.newDirectory()) {
             BuildContext context =
                     BuildContext.unpack(exchange.input(), work.path().resolve("context"));
-            String dockerfile = context.dockerfile(request.dockerfile());
+            Dockerfile dockerfile =
+                    Dockerfile.parse(context.dockerfile(request.dockerfile()), request.arguments(), request.target());
             ImageBuilder builder = installed.withLogins(logins(exchange, work.path()));
             List<String> options = new ArrayList<>(request.options());
             options.addAll(List.of("--force-rm", "--ignorefile=" + context.ignoreFile()));
-            Map<String, String> used = Dockerfile.images(dockerfile, request.arguments());
+            if (dockerfile.hasStageArguments()) {
+                options.add("--no-cache");
+            }
+            Map<String, String> used = dockerfile.images();
             Map<String, String> sources = new HashMap<>();
             for (String name : new HashSet<>(used.values())) {
                 sources.put(name, source(name, request.pull(), work.path()));
             }
             options.addAll(baseOptions(used, sources, request.pull()));
-            ImageBuild build = new ImageBuild(context.root().toString(), null, dockerfile, options);
+            ImageBuild build = new ImageBuild(context.root().toString(), null, dockerfile.text(), options);
             Messages.respond(
                     exchange,
                     messages ->
@@ -68,7 +72,7 @@ record Builds(Scope scope, ImageCatalog catalog, ImageFiles files) {
         BuildOutput log = new BuildOutput(messages, request.quiet(), name, sources);
         boolean imported = false;
         try {
-            Path archive = build.run(builder, name, work, false, log, messages::isAbandoned);
+            Path archive = build.run(builder, name, work, true, log, messages::isAbandoned);
             if (messages.isAbandoned()) {
                 throw new IOException("the build was cancelled");
             }

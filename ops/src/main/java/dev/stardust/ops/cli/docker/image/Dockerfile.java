@@ -1,5 +1,6 @@
 package dev.stardust.ops.cli.docker.image;
 
+import dev.stardust.ops.cli.docker.http.DockerException;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -11,8 +12,9 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 
-/** Finds the images that a Dockerfile uses. The builder interprets everything else. */
+/** Finds the stages of a Dockerfile, and the images that they use. The builder interprets everything else. */
 final class Dockerfile {
     private static final Pattern ESCAPE = Pattern.compile("(?i)\\A(?:#[^\\n]*=[^\\n]*\\n){0,3}?#\\s*escape\\s*=\\s*`");
     private static final Pattern VARIABLE = Pattern.compile("\\$(?:(\\w+)|\\{(\\w+)(?::([-+])([^}]*))?})");
@@ -24,56 +26,83 @@ final class Dockerfile {
     private final Map<String, String> variables = new HashMap<>();
     private final Set<String> stages = new HashSet<>(Set.of("scratch"));
     private final Map<String, String> images = new LinkedHashMap<>();
-    private boolean inStage;
+    private final List<String> lines = new ArrayList<>();
+    private String stage;
+    private boolean hasStageArguments;
 
     private Dockerfile(Map<String, String> arguments) {
         this.arguments = arguments;
     }
 
-    /** Returns the name of each image in FROM, {@code --from} and {@code --mount}, by its text before ARGs are replaced. */
-    static Map<String, String> images(String text, Map<String, String> arguments) {
+    /** Reads a Dockerfile up to the end of the stage {@code target}, or all of it if that is empty. */
+    static Dockerfile parse(String text, Map<String, String> arguments, String target) {
         Dockerfile file = new Dockerfile(arguments);
-        instructions(text.replace("\uFEFF", "")).forEach(line -> file.read(List.of(line.split("\\s+"))));
-        return file.images;
+        file.readUpTo(text.replace("\uFEFF", ""), target);
+        if (!target.isEmpty() && !target.equalsIgnoreCase(file.stage)) {
+            throw DockerException.invalid("the Dockerfile has no stage " + target + ": check --target");
+        }
+        return file;
     }
 
-    private static List<String> instructions(String text) {
+    /** Returns the text that ends with the target. Buildah's own {@code --target} loses the labels of a cached build. */
+    String text() {
+        return String.join("\n", lines) + "\n";
+    }
+
+    /** Returns the name of each image in FROM, {@code --from} and {@code --mount}, by its text before ARGs are replaced. */
+    Map<String, String> images() {
+        return images;
+    }
+
+    /** Whether a stage declares an ARG. The cache of buildah 1.28 ignores its value, even a changed default, in ENV steps. */
+    boolean hasStageArguments() {
+        return hasStageArguments;
+    }
+
+    private void readUpTo(String text, String target) {
         String escape = ESCAPE.matcher(text).find() ? "`" : "\\";
-        List<String> instructions = new ArrayList<>();
+        Set<String> possibleEnds = text.lines().map(String::strip).collect(Collectors.toSet());
         StringBuilder current = new StringBuilder();
+        int complete = 0;
         String endOfHeredoc = null;
-        for (String line : text.lines()
-                .map(String::stripTrailing)
-                .filter(each -> !each.isEmpty() && !each.strip().startsWith("#"))
-                .toList()) {
+        for (String raw : text.lines().toList()) {
+            lines.add(raw);
+            String line = raw.stripTrailing();
+            boolean isCode = !line.isEmpty() && !line.strip().startsWith("#");
             if (endOfHeredoc != null) {
                 endOfHeredoc = line.strip().equals(endOfHeredoc) ? null : endOfHeredoc;
-            } else if (line.endsWith(escape)) {
+                complete = lines.size();
+            } else if (isCode && line.endsWith(escape)) {
                 current.append(line, 0, line.length() - 1);
-            } else {
+            } else if (isCode) {
                 String instruction = current.append(line).toString().strip();
-                instructions.add(instruction);
+                List<String> words = List.of(instruction.split("\\s+"));
+                if (words.get(0).equalsIgnoreCase("FROM") && !target.isEmpty() && target.equalsIgnoreCase(stage)) {
+                    lines.subList(complete, lines.size()).clear();
+                    return;
+                }
+                read(words);
                 Matcher heredoc = HEREDOC.matcher(instruction);
-                endOfHeredoc = heredoc.find()
-                                && text.lines().anyMatch(end -> end.strip().equals(heredoc.group(1)))
-                        ? heredoc.group(1)
-                        : null;
+                endOfHeredoc = heredoc.find() && possibleEnds.contains(heredoc.group(1)) ? heredoc.group(1) : null;
                 current.setLength(0);
+                complete = lines.size();
             }
         }
-        return instructions;
     }
 
     private void read(List<String> words) {
         List<String> rest = words.subList(1, words.size());
         switch (words.get(0).toUpperCase(Locale.ROOT)) {
-            case "ARG" -> rest.stream().filter(word -> !inStage).forEach(this::declare);
+            case "ARG" -> {
+                hasStageArguments |= stage != null;
+                rest.stream().filter(word -> stage == null).forEach(this::declare);
+            }
             case "FROM" -> {
                 List<String> plain =
                         rest.stream().filter(word -> !word.startsWith("--")).toList();
                 plain.stream().limit(1).forEach(this::use);
-                plain.stream().skip(2).forEach(stage -> stages.add(stage.toLowerCase(Locale.ROOT)));
-                inStage = true;
+                stage = plain.size() > 2 ? plain.get(2).toLowerCase(Locale.ROOT) : "";
+                stages.add(stage);
             }
             case "COPY", "RUN" ->
                 rest.stream()
@@ -95,7 +124,7 @@ final class Dockerfile {
 
     private void use(String text) {
         String name = expand(text).replaceAll("[\"']", "");
-        if (!stages.contains(name.toLowerCase(Locale.ROOT))) {
+        if (name.isEmpty() || !stages.contains(name.toLowerCase(Locale.ROOT))) {
             images.put(text, name);
         }
     }
