@@ -30,6 +30,10 @@ record SystemEndpoints(Scope scope, ContainerApi containers) {
                 "/grpc",
                 "/build/prune");
         refuse(server, "Swarm", "use 'stardust deploy'", "/(swarm|nodes|services|tasks|secrets|configs)(/*)?");
+        // 'docker inspect' asks for a plugin before it reports that no object has the name.
+        server.on("GET /plugins/*/json", exchange -> {
+            throw DockerException.notFound("plugin \"" + exchange.name() + "\" not found");
+        });
         refuse(server, "plugins", "use the cluster's own volumes and networks", "/plugins(/*)?");
         refuse(server, "docker stats", "use 'stardust stats'", "/containers/*/stats");
         refuse(server, "docker update", "use 'stardust update'", "/containers/*/update");

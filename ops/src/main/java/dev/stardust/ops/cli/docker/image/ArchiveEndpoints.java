@@ -1,7 +1,6 @@
 package dev.stardust.ops.cli.docker.image;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import dev.stardust.ops.api.input.TempDirectory;
 import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.docker.http.DockerException;
 import dev.stardust.ops.cli.docker.http.Exchange;
@@ -21,7 +20,7 @@ import java.util.function.Predicate;
 /** Serves {@code docker load} and {@code docker save}. */
 record ArchiveEndpoints(ImageCatalog catalog, ImageFiles files) {
     void load(Exchange exchange) throws IOException {
-        try (TempDirectory work = files.newDirectory()) {
+        try (ImageFiles.Work work = files.newDirectory()) {
             Path archive = work.path().resolve("loaded.tar");
             Files.copy(exchange.input(), archive);
             List<List<String>> images = tagsOfImages(archive);
@@ -73,7 +72,7 @@ record ArchiveEndpoints(ImageCatalog catalog, ImageFiles files) {
         Map<DockerImage, Set<String>> wanted = new LinkedHashMap<>();
         ImageList list = catalog.list();
         names.forEach(name -> select(list, name, wanted));
-        try (TempDirectory work = files.newDirectory()) {
+        try (ImageFiles.Work work = files.newDirectory()) {
             List<ImageArchives.Part> parts = new ArrayList<>();
             for (DockerImage image : wanted.keySet()) {
                 Path archive = files.archive(list, image, work.path())

@@ -24,6 +24,7 @@ record BuildRequest(
         String dockerfile,
         String target,
         Map<String, String> arguments,
+        Map<String, String> labels,
         List<String> options,
         boolean pull,
         boolean quiet) {
@@ -66,7 +67,6 @@ record BuildRequest(
         Map<String, String> arguments = map(exchange, "buildargs");
         List<String> options = new ArrayList<>();
         arguments.forEach((name, value) -> options.add("--build-arg=" + name + "=" + value));
-        map(exchange, "labels").forEach((name, value) -> options.add("--label=" + name + "=" + value));
         if (exchange.flag("nocache")) {
             options.add("--no-cache");
         }
@@ -78,6 +78,7 @@ record BuildRequest(
                 exchange.query("dockerfile"),
                 exchange.query("target"),
                 arguments,
+                map(exchange, "labels"),
                 options,
                 exchange.flag("pull"),
                 exchange.flag("q"));

@@ -1,9 +1,7 @@
 package dev.stardust.ops.cli.docker.image;
 
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import dev.stardust.chunk.registry.Registries;
 import dev.stardust.cluster.protocol.ClusterException;
-import dev.stardust.ops.api.input.TempDirectory;
 import dev.stardust.ops.cli.docker.http.DockerException;
 import dev.stardust.ops.cli.docker.http.Exchange;
 import dev.stardust.ops.cli.docker.http.Json;
@@ -13,6 +11,7 @@ import dev.stardust.ops.cli.image.ImagePull;
 import dev.stardust.ops.resource.Api;
 import dev.stardust.ops.tools.build.ImageBuild;
 import dev.stardust.ops.tools.build.ImageBuilder;
+import dev.stardust.ops.tools.build.ImageRegistries;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -35,7 +34,7 @@ record Builds(Scope scope, ImageCatalog catalog, ImageFiles files) {
                         () -> new DockerException(
                                 500,
                                 "cannot build the image: neither buildah nor podman is installed on the gateway's machine. Install the package buildah"));
-        try (TempDirectory work = files.newDirectory()) {
+        try (ImageFiles.Work work = files.newDirectory()) {
             BuildContext context =
                     BuildContext.unpack(exchange.input(), work.path().resolve("context"));
             Dockerfile dockerfile =
@@ -52,7 +51,8 @@ record Builds(Scope scope, ImageCatalog catalog, ImageFiles files) {
                 sources.put(name, source(name, request.pull(), work.path()));
             }
             options.addAll(baseOptions(used, sources, request.pull()));
-            ImageBuild build = new ImageBuild(context.root().toString(), null, dockerfile.text(), options);
+            ImageBuild build =
+                    new ImageBuild(context.root().toString(), null, dockerfile.text(request.labels()), options);
             Messages.respond(
                     exchange,
                     messages ->
@@ -114,7 +114,7 @@ record Builds(Scope scope, ImageCatalog catalog, ImageFiles files) {
         List<String> remote = sources.values().stream()
                 .filter(source -> !source.startsWith("docker-archive:"))
                 .toList();
-        if (!remote.isEmpty() && remote.stream().allMatch(Registries::isOnLoopback)) {
+        if (!remote.isEmpty() && remote.stream().allMatch(ImageRegistries::isOnLoopback)) {
             options.add("--tls-verify=false");
         }
         if (pull) {

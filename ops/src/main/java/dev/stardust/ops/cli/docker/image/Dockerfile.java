@@ -10,6 +10,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -44,9 +45,23 @@ final class Dockerfile {
         return file;
     }
 
-    /** Returns the text that ends with the target. Buildah's own {@code --target} loses the labels of a cached build. */
-    String text() {
-        return String.join("\n", lines) + "\n";
+    /**
+     * Returns the text that ends with the target and these labels. With buildah's own {@code --target} and {@code --label},
+     * a cached build gets the labels of an earlier one.
+     */
+    String text(Map<String, String> labels) {
+        String step = new TreeMap<>(labels)
+                .entrySet().stream()
+                        .map(label -> " " + quote(label.getKey()) + "=" + quote(label.getValue()))
+                        .collect(Collectors.joining("", "LABEL", "\n"));
+        return String.join("\n", lines) + "\n" + (labels.isEmpty() ? "" : step);
+    }
+
+    private static String quote(String text) {
+        if (text.contains("\n") || text.contains("\r")) {
+            throw DockerException.invalid("a label of the build has a line break: remove it");
+        }
+        return "'" + text.replace("'", "'\"'\"'") + "'";
     }
 
     /** Returns the name of each image in FROM, {@code --from} and {@code --mount}, by its text before ARGs are replaced. */

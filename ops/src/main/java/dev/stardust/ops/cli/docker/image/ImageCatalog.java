@@ -5,7 +5,6 @@ import static dev.stardust.ops.resource.Images.REMOVE;
 import static dev.stardust.ops.resource.Images.TAG;
 
 import dev.stardust.chunk.manifest.Sha256;
-import dev.stardust.chunk.registry.Reference;
 import dev.stardust.ops.cli.docker.http.DockerException;
 import dev.stardust.ops.cli.docker.state.Events;
 import dev.stardust.ops.cli.docker.state.Records;
@@ -13,6 +12,7 @@ import dev.stardust.ops.cli.docker.state.Scope;
 import dev.stardust.ops.cli.image.ImagePull;
 import dev.stardust.ops.resource.Images.Sought;
 import dev.stardust.ops.resource.Named;
+import dev.stardust.ops.tools.build.ImageRegistries;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -50,7 +50,7 @@ final class ImageCatalog {
         ImageList list = list();
         // The node may have a default registry other than Docker Hub.
         return list.find(name)
-                .or(() -> Reference.hasRegistry(name) || name.startsWith("sha256:")
+                .or(() -> ImageRegistries.hasRegistry(name) || name.startsWith("sha256:")
                         ? Optional.empty()
                         : list.find(ImagePull.seek(scope.client(), name, true).reference()));
     }

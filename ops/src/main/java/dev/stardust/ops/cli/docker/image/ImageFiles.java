@@ -2,7 +2,6 @@ package dev.stardust.ops.cli.docker.image;
 
 import dev.stardust.cluster.security.Role;
 import dev.stardust.hypervisor.libc.OwnerOnly;
-import dev.stardust.ops.api.input.TempDirectory;
 import dev.stardust.ops.cli.docker.http.DockerException;
 import dev.stardust.ops.cli.docker.state.Scope;
 import dev.stardust.ops.cli.image.ImageDownload;
@@ -39,8 +38,16 @@ final class ImageFiles {
         Files.createDirectories(temporary, OwnerOnly.directory());
     }
 
-    TempDirectory newDirectory() throws IOException {
-        return new TempDirectory(Files.createTempDirectory(temporary, ""));
+    /** A temporary directory, which is deleted when it is closed. */
+    record Work(Path path) implements AutoCloseable {
+        @Override
+        public void close() throws IOException {
+            FileTree.delete(path);
+        }
+    }
+
+    Work newDirectory() throws IOException {
+        return new Work(Files.createTempDirectory(temporary, ""));
     }
 
     Optional<ImageBuilder> builder() {
@@ -51,11 +58,11 @@ final class ImageFiles {
         return scope.token().role().equals(Role.ADMINISTRATOR.label());
     }
 
-    /** Imports the archive of one image into the cluster, and may move the file. */
+    /** Imports the archive of one image into the cluster. The caller deletes the file. */
     void upload(Path archive, String name) throws IOException {
         ImageImport.byNode(scope.client(), name, archive, null);
         if (!mayDownload()) {
-            Files.move(archive, kept.resolve(name));
+            Files.createLink(kept.resolve(name), archive);
         }
     }
 

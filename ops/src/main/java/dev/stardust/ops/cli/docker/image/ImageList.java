@@ -3,6 +3,7 @@ package dev.stardust.ops.cli.docker.image;
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.cli.docker.http.DockerException;
 import dev.stardust.ops.cli.docker.http.Json;
+import dev.stardust.ops.tools.build.ImageRegistries;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
@@ -55,7 +56,7 @@ final class ImageList {
         }
         for (String name : others) {
             if (!named.containsValue(name)) {
-                named.putIfAbsent(ImageNames.HUB + "/library/" + name + ":latest", name);
+                named.putIfAbsent(ImageRegistries.HUB + "/library/" + name + ":latest", name);
             }
         }
         return named;

@@ -1,22 +1,23 @@
 package dev.stardust.ops.cli.docker.image;
 
-import dev.stardust.chunk.registry.Reference;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.ops.cli.docker.http.DockerException;
+import dev.stardust.ops.tools.build.ImageRegistries;
 import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /** Converts between the names that Docker's users type and full references, such as {@code docker.io/library/a:latest}. */
 final class ImageNames {
-    static final String HUB = "docker.io";
-
     private ImageNames() {}
 
-    /** Returns the full reference. As in Docker, a digest replaces the tag. Fails with 400 for an invalid name. */
+    /** Returns the full reference. Fails with 400 for an invalid name. */
     static String full(String name) {
-        Reference parsed = parse(name);
-        return parsed.digest() == null ? parsed.toString() : repository(name) + "@" + parsed.digest();
+        try {
+            return ImageRegistries.fullReference(name);
+        } catch (ClusterException e) {
+            throw DockerException.invalid("invalid reference format: " + e.getMessage());
+        }
     }
 
     /** Returns the full reference that a request gives an image. */
@@ -36,17 +37,8 @@ final class ImageNames {
         return tag.contains(":") ? name.replaceFirst("@.*", "") + "@" + tag : withoutVersion(name) + ":" + tag;
     }
 
-    static Reference parse(String name) {
-        try {
-            return Reference.parse(name, HUB);
-        } catch (ClusterException e) {
-            throw DockerException.invalid("invalid reference format: " + e.getMessage());
-        }
-    }
-
     static String repository(String name) {
-        Reference parsed = parse(name);
-        return parsed.registry() + "/" + parsed.repository();
+        return withoutVersion(full(name));
     }
 
     static String withoutVersion(String name) {

@@ -5,9 +5,6 @@ import static dev.stardust.ops.resource.Images.PUSH;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.chunk.http.HttpAccess;
-import dev.stardust.chunk.registry.LoginCheck;
-import dev.stardust.chunk.registry.Reference;
-import dev.stardust.chunk.registry.Registries;
 import dev.stardust.cluster.text.Sizes;
 import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.context.Jobs;
@@ -19,8 +16,8 @@ import dev.stardust.ops.resource.Images.Login;
 import dev.stardust.ops.resource.Images.Pull;
 import dev.stardust.ops.resource.Images.Push;
 import dev.stardust.ops.resource.Images.Sought;
+import dev.stardust.ops.tools.build.ImageRegistries;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -66,7 +63,7 @@ record RegistryEndpoints(Scope scope, ImageCatalog catalog, HttpAccess web) {
         var logins = logins(exchange, sought);
         Consumer<JsonNode> progress = progress(messages, "Downloading", reference);
         try {
-            Registries.withPlainLoopback(
+            ImageRegistries.withPlainLoopback(
                     sought.reference(),
                     plain -> Jobs.await(
                             scope.client(),
@@ -135,7 +132,7 @@ record RegistryEndpoints(Scope scope, ImageCatalog catalog, HttpAccess web) {
                         .forEach(tag -> push(
                                 exchange,
                                 image,
-                                Reference.hasRegistry(name) ? tag : ImageNames.familiar(tag),
+                                ImageRegistries.hasRegistry(name) ? tag : ImageNames.familiar(tag),
                                 messages))));
     }
 
@@ -145,7 +142,7 @@ record RegistryEndpoints(Scope scope, ImageCatalog catalog, HttpAccess web) {
         Consumer<JsonNode> progress = progress(messages, "Pushing", name);
         // A token with a prefix can push only an image that has its prefix.
         String own = catalog.tag(image, List.of());
-        String digest = Registries.withPlainLoopback(
+        String digest = ImageRegistries.withPlainLoopback(
                         target.reference(),
                         plain -> Jobs.await(
                                 scope.client(),
@@ -154,7 +151,7 @@ record RegistryEndpoints(Scope scope, ImageCatalog catalog, HttpAccess web) {
                                 progress))
                 .path("digest")
                 .asText();
-        String tag = ImageNames.parse(name).tag();
+        String tag = name.substring(name.lastIndexOf(':') + 1);
         catalog.publish("push", name, ImageNames.withoutVersion(name));
         messages.status(tag + ": digest: " + digest);
         messages.send(Map.of("progressDetail", Map.of(), "aux", Map.of("Tag", tag, "Digest", digest)));
@@ -165,24 +162,12 @@ record RegistryEndpoints(Scope scope, ImageCatalog catalog, HttpAccess web) {
         String host = RegistryLogin.host(RegistryLogin.field(config, "serveraddress"));
         RegistryLogin login = RegistryLogin.of(config)
                 .orElseThrow(() -> DockerException.invalid("the login needs a user name and a password"));
-        if (!Registries.withPlainLoopback(host, plain -> accepts(host, plain, login))) {
+        if (!ImageRegistries.acceptsLogin(host, login.user(), login.password(), login.identityToken(), web)) {
             throw new DockerException(
                     401,
                     "unauthorized: the registry " + host + " rejects the login of " + login.user()
                             + ": check the user name and the password");
         }
         exchange.json(Map.of("Status", "Login Succeeded", "IdentityToken", ""));
-    }
-
-    private boolean accepts(String host, boolean plain, RegistryLogin login) {
-        try {
-            return LoginCheck.accepts(
-                    host,
-                    plain,
-                    new dev.stardust.chunk.registry.Login(login.user(), login.password(), login.identityToken()),
-                    web);
-        } catch (IOException e) {
-            throw new UncheckedIOException("cannot check the login at " + host + ": " + e.getMessage(), e);
-        }
     }
 }

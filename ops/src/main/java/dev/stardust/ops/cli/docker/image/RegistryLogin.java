@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import dev.stardust.ops.cli.docker.http.DockerException;
 import dev.stardust.ops.cli.docker.http.Exchange;
 import dev.stardust.ops.resource.Api;
+import dev.stardust.ops.tools.build.ImageRegistries;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.Base64;
@@ -62,7 +63,7 @@ record RegistryLogin(String user, String password, String identityToken) {
     /** Returns the host of a server address, which may be a URL or empty. */
     static String host(String address) {
         String host = address.replaceFirst("^https?://", "").replaceFirst("/.*", "");
-        return host.matches("|(index|registry-1)\\.docker\\.io") ? ImageNames.HUB : host;
+        return host.matches("|(index|registry-1)\\.docker\\.io") ? ImageRegistries.HUB : host;
     }
 
     /** Omits the secrets. */

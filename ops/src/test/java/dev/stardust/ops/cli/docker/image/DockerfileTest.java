@@ -20,10 +20,12 @@ class DockerfileTest {
         String text = first + "FROM \\\n other AS two\nARG X\n";
 
         Dockerfile one = Dockerfile.parse(text, Map.of(), "one");
-        assertEquals(first, one.text());
+        assertEquals(first, one.text(Map.of()));
+        assertEquals(first + "LABEL 'k'='$a'\"'\"'s'\n", one.text(Map.of("k", "$a's")));
+        assertThrows(DockerException.class, () -> one.text(Map.of("k", "v\nRUN x")));
         assertEquals(Map.of("$B", "a"), one.images());
         assertFalse(one.hasStageArguments());
-        assertEquals(text, Dockerfile.parse(text, Map.of(), "two").text());
+        assertEquals(text, Dockerfile.parse(text, Map.of(), "two").text(Map.of()));
         assertTrue(Dockerfile.parse(text, Map.of(), "").hasStageArguments());
         assertThrows(DockerException.class, () -> Dockerfile.parse(text, Map.of(), "three"));
     }
