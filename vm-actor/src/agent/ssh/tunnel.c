@@ -72,10 +72,12 @@ static void close_socket(struct connection *c) {
     c->events = 0;
 }
 
+static void reset_on_close(const struct connection *c, bool reset) {
+    setsockopt(c->fd, SOL_SOCKET, SO_LINGER, &(struct linger){.l_onoff = reset}, sizeof(struct linger));
+}
+
 static void finish(struct connection *c, bool reset) {
-    if (reset) {
-        setsockopt(c->fd, SOL_SOCKET, SO_LINGER, &(struct linger){.l_onoff = 1}, sizeof(struct linger));
-    }
+    reset_on_close(c, reset);
     close_socket(c);
     free(c->backlog);
     put(c, CLOSE, 0);
@@ -98,6 +100,7 @@ static void update(struct connection *c) {
         return;
     }
     if (c->client_ended && c->backlog_length == 0 && !c->shut_down) {
+        reset_on_close(c, false); /* The client's data is complete, and a reset would discard the unsent part. */
         shutdown(c->fd, SHUT_WR);
         c->shut_down = true;
     }
@@ -214,6 +217,7 @@ static void attempt_finished(struct connection *c) {
     /* The other two errors mean that the server has accepted the connection, and reset it. */
     if (error == 0 || error == ECONNRESET || error == EPIPE) {
         setsockopt(c->fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
+        reset_on_close(c, true); /* If this process is killed, the server must not take a broken upload for complete. */
         c->state = CONNECTED;
         c->write_error = error;
     } else {

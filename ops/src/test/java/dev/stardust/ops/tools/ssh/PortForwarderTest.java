@@ -166,8 +166,11 @@ class PortForwarderTest {
         assertReset(second.served());
 
         Ends third = connect();
+        third.client().getOutputStream().write(1);
+        assertEquals(1, third.served().getInputStream().read());
         processes.get(0).toHandle().destroyForcibly();
         assertReset(third.client());
+        assertReset(third.served());
         assertTrue(forwarder.failure().get().contains("exited with code 137"));
     }
 
