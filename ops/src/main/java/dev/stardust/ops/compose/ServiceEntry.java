@@ -183,13 +183,15 @@ final class ServiceEntry {
 
     private ImageBuild build(Value build) {
         List<String> options = new ArrayList<>();
+        Map<String, String> arguments = new LinkedHashMap<>();
+        Map<String, String> labels = new LinkedHashMap<>();
         build.get("args").map().forEach((key, value) -> Optional.ofNullable(
                         value.string(translation.project.variable(key)))
-                .ifPresent(text -> options.add("--build-arg=" + key + "=" + text)));
-        build.get("labels").map().forEach((key, value) -> options.add("--label=" + key + "=" + value.string("")));
-        Stream.of("target", "network")
-                .filter(key -> !build.get(key).isEmpty())
-                .forEach(key -> options.add("--" + key + "=" + build.get(key).string()));
+                .ifPresent(text -> arguments.put(key, text)));
+        build.get("labels").map().forEach((key, value) -> labels.put(key, value.string("")));
+        if (!build.get("network").isEmpty()) {
+            options.add("--network=" + build.get("network").string());
+        }
         Stream.of("no_cache", "pull")
                 .filter(key -> build.get(key).flag(false))
                 .forEach(key -> options.add("--" + key.replace('_', '-')));
@@ -197,6 +199,9 @@ final class ServiceEntry {
                 build.get("context").string(translation.project.directory.toString()),
                 build.get("dockerfile").setting(null),
                 build.get("dockerfile_inline").setting(null),
+                arguments,
+                labels,
+                build.get("target").setting(""),
                 options);
     }
 

@@ -25,10 +25,11 @@ public record ImageOrigin(
         String signer,
         JsonNode metadata,
         @JsonInclude(JsonInclude.Include.NON_NULL) Boolean altered) {
-    /** The start of the source of an image that a Compose deploy has built. */
-    public static final String BUILD_PREFIX = "build-";
+    /** The format of the source of an image that a Compose deploy has built, for two hexadecimal digests. */
+    public static final String BUILT_SOURCE = "build-%.4s-%.16s.tar";
 
-    private static final Pattern BUILT = Pattern.compile(BUILD_PREFIX + "\\p{XDigit}+-\\p{XDigit}+\\.tar");
+    /** Exact, so that the name of a user's archive, such as build-12-3.tar, does not match. */
+    private static final Pattern BUILT = Pattern.compile("build-\\p{XDigit}{4}-\\p{XDigit}{16}\\.tar");
 
     public ImageOrigin {
         steps = steps == null ? List.of() : List.copyOf(steps);

@@ -31,11 +31,6 @@ import java.util.stream.Stream;
 
 /** Runs the {@link Preparation} of a Compose project over HTTP, with the user's registry logins, builder and directories. */
 final class ComposeSetup implements Preparation.Cluster, Preparation.Workstation {
-    private static final int ID_DIGITS = 16;
-
-    /** Too few to confirm the guess of a secret argument. */
-    private static final int OPTION_DIGITS = 4;
-
     private final ApiClient client;
     private final Translation compose;
     private final PrintStream err = CliContext.current().err();
@@ -131,23 +126,17 @@ final class ComposeSetup implements Preparation.Cluster, Preparation.Workstation
     public void build(ServiceImage image, boolean exists) throws IOException {
         Path work = Files.createTempDirectory("stardust-build-");
         try {
-            // The cluster records the archive's name, which therefore holds the options and the image's id.
+            // The cluster records the archive's name, which therefore holds the image's id.
             String before = exists
                     ? String.valueOf(
                             client.ask(Images.INSPECT, null, image.name()).source())
                     : "";
-            String options = ImageOrigin.BUILD_PREFIX
-                    + Sha256.of(image.build().options().toString()).substring(0, OPTION_DIGITS) + "-";
-            Path archive = image.build()
-                    .run(
-                            image.name(),
-                            work,
-                            before.startsWith(options),
-                            CliContext.current().environment(),
-                            err);
+            Path archive =
+                    image.build().run(image.name(), work, CliContext.current().environment(), err);
             String id = ImageLoadCommand.manifestField(archive, "the built image", "Config")
                     .orElseGet(work::toString);
-            String source = options + Sha256.of(id).substring(0, ID_DIGITS) + ".tar";
+            String digest = Sha256.of(id);
+            String source = ImageOrigin.BUILT_SOURCE.formatted(digest, digest.substring(digest.length() / 2));
             if (!source.equals(before)) {
                 ImageLoadCommand.replace(client, Files.move(archive, work.resolve(source)), image.name());
             }

@@ -7,7 +7,6 @@ import dev.stardust.ops.cli.docker.http.DockerException;
 import dev.stardust.ops.cli.docker.http.Exchange;
 import dev.stardust.ops.cli.docker.http.Json;
 import dev.stardust.ops.resource.Api;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Pattern;
@@ -64,12 +63,6 @@ record BuildRequest(
                     "the build options " + String.join(", ", unsupported),
                     "omit them, or build the image elsewhere and use 'docker load'");
         }
-        Map<String, String> arguments = map(exchange, "buildargs");
-        List<String> options = new ArrayList<>();
-        arguments.forEach((name, value) -> options.add("--build-arg=" + name + "=" + value));
-        if (exchange.flag("nocache")) {
-            options.add("--no-cache");
-        }
         return new BuildRequest(
                 exchange.queries("t").stream()
                         .filter(tag -> !tag.isEmpty())
@@ -77,9 +70,9 @@ record BuildRequest(
                         .toList(),
                 exchange.query("dockerfile"),
                 exchange.query("target"),
-                arguments,
+                map(exchange, "buildargs"),
                 map(exchange, "labels"),
-                options,
+                exchange.flag("nocache") ? List.of("--no-cache") : List.of(),
                 exchange.flag("pull"),
                 exchange.flag("q"));
     }

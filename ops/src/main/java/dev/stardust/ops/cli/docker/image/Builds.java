@@ -9,6 +9,7 @@ import dev.stardust.ops.cli.docker.state.Scope;
 import dev.stardust.ops.cli.image.ImageLoadCommand;
 import dev.stardust.ops.cli.image.ImagePull;
 import dev.stardust.ops.resource.Api;
+import dev.stardust.ops.tools.build.Dockerfile;
 import dev.stardust.ops.tools.build.ImageBuild;
 import dev.stardust.ops.tools.build.ImageBuilder;
 import dev.stardust.ops.tools.build.ImageRegistries;
@@ -37,22 +38,25 @@ record Builds(Scope scope, ImageCatalog catalog, ImageFiles files) {
         try (ImageFiles.Work work = files.newDirectory()) {
             BuildContext context =
                     BuildContext.unpack(exchange.input(), work.path().resolve("context"));
-            Dockerfile dockerfile =
-                    Dockerfile.parse(context.dockerfile(request.dockerfile()), request.arguments(), request.target());
+            String text = context.dockerfile(request.dockerfile());
             ImageBuilder builder = installed.withLogins(logins(exchange, work.path()));
             List<String> options = new ArrayList<>(request.options());
             options.addAll(List.of("--force-rm", "--ignorefile=" + context.ignoreFile()));
-            if (dockerfile.hasStageArguments()) {
-                options.add("--no-cache");
-            }
-            Map<String, String> used = dockerfile.images();
+            Map<String, String> used = Dockerfile.parse(text, request.arguments(), request.target())
+                    .images();
             Map<String, String> sources = new HashMap<>();
             for (String name : new HashSet<>(used.values())) {
                 sources.put(name, source(name, request.pull(), work.path()));
             }
             options.addAll(baseOptions(used, sources, request.pull()));
-            ImageBuild build =
-                    new ImageBuild(context.root().toString(), null, dockerfile.text(request.labels()), options);
+            ImageBuild build = new ImageBuild(
+                    context.root().toString(),
+                    null,
+                    text,
+                    request.arguments(),
+                    request.labels(),
+                    request.target(),
+                    options);
             Messages.respond(
                     exchange,
                     messages ->
@@ -72,7 +76,7 @@ record Builds(Scope scope, ImageCatalog catalog, ImageFiles files) {
         BuildOutput log = new BuildOutput(messages, request.quiet(), name, sources);
         boolean imported = false;
         try {
-            Path archive = build.run(builder, name, work, true, log, messages::isAbandoned);
+            Path archive = build.run(builder, name, work, log, messages::isAbandoned);
             if (messages.isAbandoned()) {
                 throw new IOException("the build was cancelled");
             }

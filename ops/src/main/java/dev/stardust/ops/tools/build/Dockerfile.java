@@ -1,7 +1,10 @@
-package dev.stardust.ops.cli.docker.image;
+package dev.stardust.ops.tools.build;
 
-import dev.stardust.ops.cli.docker.http.DockerException;
+import dev.stardust.chunk.manifest.Sha256;
+import dev.stardust.cluster.protocol.ClusterException;
+import dev.stardust.cluster.protocol.ErrorCode;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -15,32 +18,40 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
-/** Finds the stages of a Dockerfile, and the images that they use. The builder interprets everything else. */
-final class Dockerfile {
+/**
+ * Finds the stages of a Dockerfile and the images that they use, and adapts its text to buildah's cache. The builder
+ * interprets everything else.
+ */
+public final class Dockerfile {
     private static final Pattern ESCAPE = Pattern.compile("(?i)\\A(?:#[^\\n]*=[^\\n]*\\n){0,3}?#\\s*escape\\s*=\\s*`");
     private static final Pattern VARIABLE = Pattern.compile("\\$(?:(\\w+)|\\{(\\w+)(?::([-+])([^}]*))?})");
     private static final Pattern SOURCE = Pattern.compile("--from=(\\S+)|--mount=(?:\\S*,)?from=([^,\\s]+)\\S*");
     private static final Pattern HEREDOC = Pattern.compile("(?i)^(?:RUN|COPY|ADD)\\s.*?(?<!\\S)<<-?[\"']?(\\w+)");
     private static final int MAX_NAME = 1_000;
+    private static final int KEY_DIGITS = 16;
 
     private final Map<String, String> arguments;
     private final Map<String, String> variables = new HashMap<>();
     private final Set<String> stages = new HashSet<>(Set.of("scratch"));
     private final Map<String, String> images = new LinkedHashMap<>();
     private final List<String> lines = new ArrayList<>();
+
+    /** The ARG instructions before the first stage, the last one first. */
+    private final List<String> globals = new ArrayList<>();
+
     private String stage;
-    private boolean hasStageArguments;
 
     private Dockerfile(Map<String, String> arguments) {
         this.arguments = arguments;
     }
 
     /** Reads a Dockerfile up to the end of the stage {@code target}, or all of it if that is empty. */
-    static Dockerfile parse(String text, Map<String, String> arguments, String target) {
+    public static Dockerfile parse(String text, Map<String, String> arguments, String target) {
         Dockerfile file = new Dockerfile(arguments);
         file.readUpTo(text.replace("\uFEFF", ""), target);
         if (!target.isEmpty() && !target.equalsIgnoreCase(file.stage)) {
-            throw DockerException.invalid("the Dockerfile has no stage " + target + ": check --target");
+            throw new ClusterException(
+                    ErrorCode.USAGE, "the Dockerfile has no stage " + target + ": check the target of the build");
         }
         return file;
     }
@@ -57,21 +68,50 @@ final class Dockerfile {
         return String.join("\n", lines) + "\n" + (labels.isEmpty() ? "" : step);
     }
 
+    static boolean hasLineBreak(String text) {
+        return text.contains("\n") || text.contains("\r");
+    }
+
     private static String quote(String text) {
-        if (text.contains("\n") || text.contains("\r")) {
-            throw DockerException.invalid("a label of the build has a line break: remove it");
+        if (hasLineBreak(text)) {
+            throw new ClusterException(ErrorCode.USAGE, "a label of the build has a line break: remove it");
         }
         return "'" + text.replace("'", "'\"'\"'") + "'";
     }
 
     /** Returns the name of each image in FROM, {@code --from} and {@code --mount}, by its text before ARGs are replaced. */
-    Map<String, String> images() {
+    public Map<String, String> images() {
         return images;
     }
 
-    /** Whether a stage declares an ARG. The cache of buildah 1.28 ignores its value, even a changed default, in ENV steps. */
-    boolean hasStageArguments() {
-        return hasStageArguments;
+    /**
+     * Returns a step whose name changes with the values of a stage's ARG instruction. The cache of buildah 1.28 compares only
+     * the names of arguments, so an ENV step would keep an old value. The image's history shows the step, which therefore
+     * depends on no argument of another stage.
+     */
+    private String cacheKey(String instruction) {
+        List<String> inputs = new ArrayList<>(List.of(instruction));
+        Set<String> names = namesIn(instruction);
+        for (String global : globals) {
+            if (!Collections.disjoint(names, namesIn(global.replaceAll("=\\S*", "")))) {
+                inputs.add(global);
+                names.addAll(namesIn(global));
+            }
+        }
+        names.stream()
+                .filter(arguments::containsKey)
+                .sorted()
+                .forEach(name -> inputs.add(name + "=" + arguments.get(name)));
+        return "ARG STARDUST_CACHE_" + Sha256.of(String.join("\0", inputs)).substring(0, KEY_DIGITS) + "=1";
+    }
+
+    /** Returns the words of an ARG instruction that may be the name of an argument. */
+    private static Set<String> namesIn(String instruction) {
+        String rest = instruction.substring("ARG".length()).strip();
+        Set<String> names = new HashSet<>(List.of(rest.split("\\W+")));
+        names.addAll(List.of(rest.split("[\\s=]+")));
+        names.remove("");
+        return names;
     }
 
     private void readUpTo(String text, String target) {
@@ -96,7 +136,7 @@ final class Dockerfile {
                     lines.subList(complete, lines.size()).clear();
                     return;
                 }
-                read(words);
+                read(instruction, words);
                 Matcher heredoc = HEREDOC.matcher(instruction);
                 endOfHeredoc = heredoc.find() && possibleEnds.contains(heredoc.group(1)) ? heredoc.group(1) : null;
                 current.setLength(0);
@@ -105,12 +145,16 @@ final class Dockerfile {
         }
     }
 
-    private void read(List<String> words) {
+    private void read(String instruction, List<String> words) {
         List<String> rest = words.subList(1, words.size());
         switch (words.get(0).toUpperCase(Locale.ROOT)) {
             case "ARG" -> {
-                hasStageArguments |= stage != null;
-                rest.stream().filter(word -> stage == null).forEach(this::declare);
+                if (stage == null) {
+                    globals.add(0, instruction);
+                    rest.forEach(this::declare);
+                } else {
+                    lines.add(cacheKey(instruction));
+                }
             }
             case "FROM" -> {
                 List<String> plain =

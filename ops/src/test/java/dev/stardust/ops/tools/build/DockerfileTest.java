@@ -1,11 +1,10 @@
-package dev.stardust.ops.cli.docker.image;
+package dev.stardust.ops.tools.build;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 
-import dev.stardust.ops.cli.docker.http.DockerException;
+import dev.stardust.cluster.protocol.ClusterException;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
@@ -22,12 +21,34 @@ class DockerfileTest {
         Dockerfile one = Dockerfile.parse(text, Map.of(), "one");
         assertEquals(first, one.text(Map.of()));
         assertEquals(first + "LABEL 'k'='$a'\"'\"'s'\n", one.text(Map.of("k", "$a's")));
-        assertThrows(DockerException.class, () -> one.text(Map.of("k", "v\nRUN x")));
+        assertThrows(ClusterException.class, () -> one.text(Map.of("k", "v\nRUN x")));
         assertEquals(Map.of("$B", "a"), one.images());
-        assertFalse(one.hasStageArguments());
-        assertEquals(text, Dockerfile.parse(text, Map.of(), "two").text(Map.of()));
-        assertTrue(Dockerfile.parse(text, Map.of(), "").hasStageArguments());
-        assertThrows(DockerException.class, () -> Dockerfile.parse(text, Map.of(), "three"));
+        assertEquals(
+                text + key(text, Map.of()) + "\n",
+                Dockerfile.parse(text, Map.of(), "two").text(Map.of()));
+        assertThrows(ClusterException.class, () -> Dockerfile.parse(text, Map.of(), "three"));
+    }
+
+    private static String key(String text, Map<String, String> arguments) {
+        return Dockerfile.parse(text, arguments, "")
+                .text(Map.of())
+                .lines()
+                .filter(line -> line.startsWith("ARG STARDUST_CACHE_"))
+                .reduce((first, second) -> second)
+                .orElseThrow();
+    }
+
+    @Test
+    void theCacheKeyChangesOnlyWithTheValuesOfItsArgument() {
+        String text = "ARG A=1\nARG B=\"x ${A}\"\nARG SECRET\nFROM a\nARG SECRET\nFROM b\nARG B C=2\nENV E=$B$C\n";
+        String key = key(text, Map.of());
+
+        assertEquals(key, key(text, Map.of("SECRET", "s")));
+        assertEquals(key, key(text.replace("ENV E", "ENV F"), Map.of()));
+        assertNotEquals(key, key(text.replace("A=1", "A=3"), Map.of()));
+        assertNotEquals(key, key(text.replace("C=2", "C=3"), Map.of()));
+        assertNotEquals(key, key(text, Map.of("A", "3")));
+        assertNotEquals(key, key(text, Map.of("C", "")));
     }
 
     @Test
