@@ -77,7 +77,11 @@ final class Container {
     volatile String error = "";
     volatile String startedAt = NEVER;
     volatile String finishedAt = NEVER;
-    volatile List<Port> ports = List.of();
+
+    /** The ports of its last start, which it gets again if its VM turns out to be running. */
+    volatile List<Port> lastPorts = List.of();
+
+    transient volatile List<Port> ports = List.of();
 
     /** The time of the warm start, if the container had one. */
     volatile String resumedAt;
@@ -115,6 +119,10 @@ final class Container {
 
     /** The number of clients that follow its log. */
     final transient AtomicInteger followers = new AtomicInteger();
+
+    boolean writesTo(String volume) {
+        return mounts.stream().anyMatch(mount -> mount.source().equals(volume) && !mount.readOnly());
+    }
 
     List<String> volumes() {
         return mounts.stream().filter(Mount::isVolume).map(Mount::source).toList();

@@ -18,24 +18,50 @@ record HeldGuests(ApiClient client, Containers containers, Machines machines, St
     /** A client's copy is several requests, which should share one boot of a stopped guest. */
     private static final Duration LINGER = Duration.ofSeconds(3);
 
-    private static final Pattern SYSTEM_ERROR = Pattern.compile(": [A-Z][a-z ]+$");
+    private static final Pattern SYSTEM_ERROR = Pattern.compile("(?<=cannot start .{1,4096}): [A-Z][a-z ]+$");
 
     GuestFiles hold(Container container) throws IOException {
         GuestFiles guest = new GuestFiles(client, container.vm);
         if (container.heldSince == null) {
             freeVolumes(container);
-            if (container.provisioned) {
-                client.askWith(Vms.HOLD + "=true", Vms.START, null, container.vm);
-                files.unpack(container, guest, false);
-            } else {
-                machines.provision(container, () -> {
-                    machines.create(container);
-                    files.unpack(container, guest, true);
-                });
+            try {
+                boot(container, guest);
+            } catch (CliException e) {
+                if (e.exitCode() == CliException.CONFLICT) {
+                    requireFreeVolumes(container);
+                }
+                throw e;
             }
         }
         container.heldSince = Instant.now();
         return guest;
+    }
+
+    private void boot(Container container, GuestFiles guest) throws IOException {
+        if (container.provisioned) {
+            client.askWith(Vms.HOLD + "=true", Vms.START, null, container.vm);
+            files.unpack(container, guest, false);
+        } else {
+            machines.provision(container, () -> {
+                machines.create(container);
+                files.unpack(container, guest, true);
+            });
+        }
+    }
+
+    /** Reports a conflict with Docker's names, which the node does not know. */
+    private void requireFreeVolumes(Container container) {
+        for (Container other : containers.all()) {
+            for (String volume : container.volumes()) {
+                if (other.active()
+                        && other.volumes().contains(volume)
+                        && (other.writesTo(volume) || container.writesTo(volume))) {
+                    throw DockerException.conflict("the volume " + volume + " is in use by the container " + other.name
+                            + ", and a volume has either one writer or several readers: run 'docker stop " + other.name
+                            + "' first");
+                }
+            }
+        }
     }
 
     /** A volume has only one writer, and a client does not know that a copy has left a guest running. */

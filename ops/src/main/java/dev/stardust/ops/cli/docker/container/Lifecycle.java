@@ -37,6 +37,7 @@ record Lifecycle(
             PortRelay relay = new PortRelay(client, container.vm, PortRelay.wantedBy(container));
             container.listener = relay;
             container.ports = relay.ports();
+            container.lastPorts = container.ports;
             if (container.provisioned && container.status == Container.Status.created) {
                 warm.record(container, "cold", "a client accessed its files before its start");
             }

@@ -107,6 +107,7 @@ record Monitor(ApiClient client, Containers containers, Machines machines, HeldG
                 apply(container, vm.get());
             } else if (container.missingSince == null) {
                 container.missingSince = Instant.now();
+                ended(container, Transitions.KILLED, "its VM " + container.vm + " was removed", false);
             } else if (container.missingSince.plus(MISSING).isBefore(Instant.now())) {
                 transitions.forget(container, false);
             }
@@ -174,9 +175,12 @@ record Monitor(ApiClient client, Containers containers, Machines machines, HeldG
         }
         try {
             PortRelay relay = new PortRelay(
-                    client, container.vm, container.ports.isEmpty() ? PortRelay.wantedBy(container) : container.ports);
+                    client,
+                    container.vm,
+                    container.lastPorts.isEmpty() ? PortRelay.wantedBy(container) : container.lastPorts);
             container.listener = relay;
             container.ports = relay.ports();
+            container.lastPorts = container.ports;
             container.error = "";
             relay.open();
         } catch (IOException e) {

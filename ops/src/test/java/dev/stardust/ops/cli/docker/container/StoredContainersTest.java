@@ -22,7 +22,7 @@ class StoredContainersTest {
             'mounts':[{'type':'volume','source':'data','target':'/data','readOnly':false,'copies':true}],'name':'web',
             'networks':{'bridge':[]},'status':'running','hasVm':true,'provisioned':true,'exitCode':0,'error':'',
             'startedAt':'2027-01-01T00:00:01Z','finishedAt':'0001-01-01T00:00:00Z',
-            'ports':[{'address':'127.0.0.1','hostPort':8080,'guestPort':80}]}}""";
+            'lastPorts':[{'address':'127.0.0.1','hostPort':8080,'guestPort':80}]}}""";
 
     @TempDir
     private Path directory;
@@ -38,7 +38,7 @@ class StoredContainersTest {
         Path file = write(GOLDEN);
         Containers containers = new Fixture(directory).containers;
         Container container = containers.require("/web");
-        assertEquals(List.of(new Container.Port("127.0.0.1", 8080, 80)), container.ports);
+        assertEquals(List.of(new Container.Port("127.0.0.1", 8080, 80)), container.lastPorts);
         containers.save(container);
         assertEquals(Fixture.json(GOLDEN), Api.JSON.readTree(file.toFile()));
     }
