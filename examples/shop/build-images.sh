@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # build-images.sh DIRECTORY: writes the root file system of each of the shop's images, from Debian's packages. Run it as root.
+# build-images.sh DIRECTORY NAME PACKAGE...: writes another image in the same way.
 set -euo pipefail
 mkdir -p "${1:?usage: build-images.sh DIRECTORY}"
 out=$(realpath "$1")
@@ -34,6 +35,10 @@ image() { # name, packages
   rm -rf root
 }
 
+if [ $# -gt 1 ]; then
+  image "${@:2}"
+  exit
+fi
 image nginx nginx
 image redis redis-server
 image postgres postgresql

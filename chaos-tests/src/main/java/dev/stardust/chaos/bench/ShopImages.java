@@ -10,6 +10,7 @@ import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.stream.Stream;
 
 /** The images of {@code examples/shop}, in a registry on a host's loopback address. */
 public final class ShopImages {
@@ -19,10 +20,25 @@ public final class ShopImages {
 
     /** Returns their directory, which is cached. */
     public static Path build() throws IOException {
+        return runScript("shop-", List.of());
+    }
+
+    /** Returns a cached tar of Debian's packages and BusyBox, which is built like the shop's images. */
+    public static Path rootFileSystem(List<String> packages) throws IOException {
+        String name = String.join("+", packages);
+        List<String> arguments =
+                Stream.concat(Stream.of(name), packages.stream()).toList();
+        return runScript("roots-", arguments).resolve(name + ".tar");
+    }
+
+    private static Path runScript(String prefix, List<String> arguments) throws IOException {
         Path script = PROJECT.resolve("build-images.sh");
         Path images = BuildCache.directory()
-                .resolve("shop-" + Sha256.of(Files.readString(script)).substring(0, 8));
-        External.run(1200, List.of(script.toString(), images.toString()));
+                .resolve(prefix + Sha256.of(Files.readString(script)).substring(0, 8));
+        External.run(
+                1200,
+                Stream.concat(Stream.of(script.toString(), images.toString()), arguments.stream())
+                        .toList());
         return images;
     }
 

@@ -61,7 +61,7 @@ public final class ContainerArchive {
 
     /** Adds entries to the image's layer. */
     @FunctionalInterface
-    interface MoreFiles {
+    public interface MoreFiles {
         void addTo(TarArchiveOutputStream layer) throws IOException;
     }
 
@@ -70,7 +70,7 @@ public final class ContainerArchive {
     }
 
     /** Writes an image of these tars, lowest first. */
-    static Path write(Path file, String config, List<byte[]> layers) throws IOException {
+    public static Path write(Path file, String config, List<byte[]> layers) throws IOException {
         List<String> names = IntStream.range(0, layers.size())
                 .mapToObj(i -> "layer-" + i + ".tar")
                 .toList();
@@ -107,7 +107,7 @@ public final class ContainerArchive {
     }
 
     /** Returns a layer with only these files. */
-    static byte[] tar(MoreFiles files) throws IOException {
+    public static byte[] tar(MoreFiles files) throws IOException {
         ByteArrayOutputStream layer = new ByteArrayOutputStream();
         try (TarArchiveOutputStream tar = new TarArchiveOutputStream(layer)) {
             files.addTo(tar);
@@ -116,7 +116,7 @@ public final class ContainerArchive {
     }
 
     /** Returns the layer with busybox. */
-    static byte[] layer(MoreFiles more) throws IOException {
+    public static byte[] layer(MoreFiles more) throws IOException {
         return tar(tar -> {
             for (String directory : DIRECTORIES.split(" ")) {
                 TarArchiveEntry entry = new TarArchiveEntry(directory);
@@ -126,15 +126,20 @@ public final class ContainerArchive {
             }
             put(tar, "bin/busybox", PROGRAM, Files.readAllBytes(Path.of("/bin/busybox")));
             for (String program : PROGRAMS.split(" ")) {
-                TarArchiveEntry link = new TarArchiveEntry("bin/" + program, TarConstants.LF_SYMLINK);
-                link.setLinkName("busybox");
-                tar.putArchiveEntry(link);
-                tar.closeArchiveEntry();
+                linkToBusybox(tar, program);
             }
             put(tar, "etc/passwd", TEXT, text("root:x:0:0::/root:/bin/sh\nann:x:1000:1000::/srv:/bin/sh\n"));
             put(tar, "etc/group", TEXT, text("root:x:0:\nann:x:1000:\n"));
             more.addTo(tar);
         });
+    }
+
+    /** Adds an applet to {@code /bin}. */
+    public static void linkToBusybox(TarArchiveOutputStream tar, String program) throws IOException {
+        TarArchiveEntry link = new TarArchiveEntry("bin/" + program, TarConstants.LF_SYMLINK);
+        link.setLinkName("busybox");
+        tar.putArchiveEntry(link);
+        tar.closeArchiveEntry();
     }
 
     private static byte[] text(String text) {
@@ -149,7 +154,7 @@ public final class ContainerArchive {
         }
     }
 
-    static void put(TarArchiveOutputStream tar, String name, int mode, byte[] bytes) throws IOException {
+    public static void put(TarArchiveOutputStream tar, String name, int mode, byte[] bytes) throws IOException {
         TarArchiveEntry entry = new TarArchiveEntry(name);
         entry.setMode(mode);
         entry.setSize(bytes.length);
