@@ -59,9 +59,9 @@ record PackedImage(List<Layer> layers, byte[] config) {
         } else {
             config.set("config", run);
         }
-        if (config.get("history") instanceof ArrayNode history) {
-            matchLayers(history, layers.size());
-        }
+        // Buildah cannot build on an image without a history.
+        matchLayers(
+                config.get("history") instanceof ArrayNode steps ? steps : config.putArray("history"), layers.size());
         layers.stream()
                 .map(Layer::diffId)
                 .forEach(config.putObject("rootfs").put("type", "layers").putArray("diff_ids")::add);

@@ -64,7 +64,14 @@ class PushTest {
             assertEquals(pushed.digest(), image.digest());
             image.fetch(new LayerCache(dir.resolve("layers")), Progress.NONE);
             assertTrue(Files.exists(dir.resolve("layout/index.json")));
+            JsonNode config = blob(blob(image.digest()).at("/config/digest").asText());
+            assertEquals(1, config.path("history").size(), "one step for each layer");
             assertThrows(ClusterException.class, () -> push.to(registry.source(), "3", null));
         }
+    }
+
+    private JsonNode blob(String digest) throws IOException {
+        return MockRegistry.JSON.readTree(
+                dir.resolve("layout/blobs/" + digest.replace(':', '/')).toFile());
     }
 }
