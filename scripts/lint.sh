@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Checks the sources and changes none: shellcheck on shell scripts, Spotless and Error Prone on all Java, Biome and tsc on
-# the dashboard.
+# the dashboard and on the suite for Testcontainers for Node.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -19,6 +19,7 @@ shell_scripts | xargs -d '\n' shellcheck || failed+=(shellcheck)
 mvn -B -q spotless:check || failed+=("Spotless (run './stardust check' to format the code)")
 scripts/error-prone.sh || failed+=("Error Prone")
 ops/src/dashboard/lint.sh "$(<ops/target/classpath)" || failed+=("Biome or tsc")
+chaos-tests/src/test/node/lint.sh || failed+=("Biome or tsc in chaos-tests")
 
 if [ "${#failed[@]}" -gt 0 ]; then
   printf 'stardust: the lint failed: %s\n' "${failed[@]}" >&2

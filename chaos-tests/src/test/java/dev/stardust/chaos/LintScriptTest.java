@@ -36,6 +36,8 @@ class LintScriptTest {
         Files.copy(maven, scripts.resolve("error-prone.sh"), StandardCopyOption.COPY_ATTRIBUTES);
         Path dashboard = Files.createDirectories(project.resolve("ops/src/dashboard"));
         Files.copy(maven, dashboard.resolve("lint.sh"), StandardCopyOption.COPY_ATTRIBUTES);
+        Path suite = Files.createDirectories(project.resolve("chaos-tests/src/test/node"));
+        Files.copy(maven, suite.resolve("lint.sh"), StandardCopyOption.COPY_ATTRIBUTES);
     }
 
     private Cli.Answer lint(String failingMavenArgument) throws IOException, InterruptedException {
@@ -58,7 +60,12 @@ class LintScriptTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"spotless:check, Spotless", "error-prone, Error Prone", "classes, Biome or tsc"})
+    @CsvSource({
+        "spotless:check, Spotless",
+        "error-prone, Error Prone",
+        "classes, Biome or tsc",
+        "test/node, Biome or tsc in chaos-tests"
+    })
     void failsAndNamesTheStepThatFailed(String argument, String step) throws Exception {
         Cli.Answer answer = lint(argument).refused(1, "the lint failed: " + step);
         assertEquals(1, answer.err().lines().count(), answer::toString);

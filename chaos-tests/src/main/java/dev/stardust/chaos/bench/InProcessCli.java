@@ -15,9 +15,19 @@ import java.util.Map;
 public record InProcessCli(LocalCluster cluster, LocalCluster.Member node) {
     /** Returns the output, or throws if the command fails. */
     public String run(String... arguments) {
+        return run(
+                Map.of(
+                        "STARDUST_NODE",
+                        "http://" + node.address() + ":" + node.portBase(),
+                        "STARDUST_TOKEN_FILE",
+                        cluster.tokenFile().toString()),
+                arguments);
+    }
+
+    /** Like {@link #run(String...)}, with variables that select the node. */
+    public static String run(Map<String, String> variables, String... arguments) {
         Map<String, String> environment = new HashMap<>(System.getenv());
-        environment.put("STARDUST_NODE", "http://" + node.address() + ":" + node.portBase());
-        environment.put("STARDUST_TOKEN_FILE", cluster.tokenFile().toString());
+        environment.putAll(variables);
         ByteArrayOutputStream out = new ByteArrayOutputStream();
         ByteArrayOutputStream err = new ByteArrayOutputStream();
         if (Main.runTyped(new CliContext(Path.of(""), environment, InputStream.nullInputStream(), out, err), arguments)

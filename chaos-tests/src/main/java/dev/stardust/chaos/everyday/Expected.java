@@ -1,6 +1,7 @@
 package dev.stardust.chaos.everyday;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.MissingNode;
 import java.util.Optional;
 import java.util.regex.Pattern;
 
@@ -11,17 +12,21 @@ import java.util.regex.Pattern;
  * @param err text that standard error must contain, or empty
  */
 public record Expected(String type, String out, String err, int code) {
-    /** Reads the expectation from a row. Fields in {@code instead} take precedence. */
-    static Expected of(JsonNode row, JsonNode instead) {
+    /** Reads the expectation from a row and its variants. Later ones take precedence. */
+    static Expected of(JsonNode... layers) {
         return new Expected(
-                field("type", row, instead).asText(),
-                field("out", row, instead).asText(),
-                field("err", row, instead).asText(),
-                field("code", row, instead).asInt());
+                field("type", layers).asText(),
+                field("out", layers).asText(),
+                field("err", layers).asText(),
+                field("code", layers).asInt());
     }
 
-    private static JsonNode field(String name, JsonNode row, JsonNode instead) {
-        return instead.has(name) ? instead.path(name) : row.path(name);
+    private static JsonNode field(String name, JsonNode[] layers) {
+        JsonNode value = MissingNode.getInstance();
+        for (JsonNode layer : layers) {
+            value = layer.has(name) ? layer.path(name) : value;
+        }
+        return value;
     }
 
     /** Describes the mismatch, if the result is not the expected one. */

@@ -1,7 +1,6 @@
 package dev.stardust.chaos.everyday;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.node.MissingNode;
 import com.fasterxml.jackson.dataformat.yaml.YAMLMapper;
 import java.io.IOException;
 import java.io.InputStream;
@@ -10,11 +9,12 @@ import java.util.List;
 import java.util.stream.StreamSupport;
 
 /**
- * An everyday command, with its expected results under Stardust and under podman.
+ * An everyday command, with its expected results under Stardust, podman and the Docker command.
  *
  * @param why the documented difference that explains unequal results, or empty if they are equal
+ * @param serviceDiffers why {@code podman system service} does not give the result {@code dockers}, or empty
  */
-public record Row(Expected ours, Expected podmans, String why) {
+public record Row(Expected ours, Expected podmans, String why, Expected dockers, String serviceDiffers) {
     private static final String FILE = "commands.yaml";
 
     /** Returns all rows in order. Each command may depend on the effects of earlier ones. */
@@ -30,9 +30,11 @@ public record Row(Expected ours, Expected podmans, String why) {
     private static Row of(JsonNode row) {
         JsonNode podman = row.path("podman");
         return new Row(
-                Expected.of(row, MissingNode.getInstance()),
+                Expected.of(row),
                 Expected.of(row, podman),
-                podman.path("why").asText());
+                podman.path("why").asText(),
+                Expected.of(row, podman, row.path("docker")),
+                row.path("docker").path("serviceDiffers").asText());
     }
 
     /** Whether Stardust and podman are expected to give the same result. */

@@ -35,7 +35,7 @@ final class SoakParts {
             linux("compose-shop", "ComposeShop"),
             linux("applications", "WordPress|DockerLikeness|OrdinaryServers|Dashboard.*"),
             linux("deployments", "Compose|Deployment.*|ClusterNetwork|NetworkGuests"),
-            linux("commands", "Container.*|MoveAnything|Everyday.*|Launcher|Readme|PortableApi"),
+            linux("commands", "Container.*|DockerApi.*|MoveAnything|Everyday.*|Launcher|Readme|PortableApi"),
             linux("memory", "PortableMemory.*|MemoryFault|.*Persistent.*|SaveDevice|SecureBoot"),
             linux("guests", "Guest.*|Qemu.*|QuickBoot|Portable(Guest|Hotplug|LiveDeploy|Move|Run|State)"),
             linux("images", "PublishedImages|RemoteImage|LazyStart|OtherSystems|Portable(Base|Bundle|Layers|Snapshot)"),

@@ -1,4 +1,4 @@
-# Everyday Docker and Podman commands, with their expected results. $it is the program under test: stardust or podman.
+# Everyday Docker and Podman commands, with their expected results. $it is the program under test.
 # A shell runs the rows in order, in one directory that contains the image box.tar. A row may depend on earlier rows.
 #
 #   type    the command line
@@ -6,10 +6,16 @@
 #   err     text that standard error must contain (default: not checked)
 #   code    the exit code (default: 0)
 #   podman  the fields that differ with podman; 'why' names the topic under "Differences" in docs/guides/docker.md
+#   docker  the fields in which 'docker' differs from podman. They hold for 'stardust docker-api', and also for
+#           'podman system service' unless 'serviceDiffers' describes what its version 4.3 does instead
 rows:
   - type: $it load -i box.tar
     out: "Loaded image: box\n"
     podman: {out: "Loaded image: localhost/box:latest\n", why: names of images}
+    docker:
+      # Docker does not look for a short name under localhost.
+      type: $it load -i box.tar | tr -d '\n'; $it tag localhost/box box && $it rmi localhost/box >/dev/null
+      out: "Loaded image: localhost/box:latest"
 
   # Each of these rows starts a VM, so they take most of the time.
   - type: $it run --rm box
@@ -18,6 +24,7 @@ rows:
     out: "typed\na  b $HOME *\n"
     err: bad
     code: 3
+    docker: {serviceDiffers: loses the exit code of a removed container}
   - type: printf 'B=of a file\n# no\nC=c\n' >vars; HERE=h $it run --rm -e A=1 --env HERE --env-file vars -e C=late box sh -c 'echo $A $B $C $HERE $GREETING'
     out: "1 of a file late h hello\n"
   - type: $it run --rm -w /tmp -u ann --entrypoint /bin/sh --hostname other box -c 'pwd; id; hostname; umask'
@@ -26,12 +33,15 @@ rows:
     out: "memory\n"
     err: Read-only file system
     code: 1
+    docker: {serviceDiffers: loses the exit code of a removed container}
   - type: $it run --rm box no-such-program
     err: no-such-program
     code: 127
+    docker: {serviceDiffers: refuses the attach}
   - type: $it run --rm box /etc/passwd
     err: ermission denied
     code: 126
+    docker: {serviceDiffers: refuses the attach}
 
   - type: $it run --rm no-such-image true
     err: no-such-image
@@ -48,6 +58,8 @@ rows:
       type: $it run -d --name web -v data:/data --label team=a box sh -c 'trap "echo bye; exit 4" TERM; echo warned >&2; sleep 0.1; echo one; echo two; while :; do sleep 0.1; done'
       out: '/[0-9a-f]{64}\n/'
       why: ids
+    docker:
+      type: $it run -d --name web -v data:/data --label team=a -p 127.0.0.1:$port:80 box sh -c 'trap "echo bye; exit 4" TERM; echo warned >&2; sleep 0.1; echo one; echo two; while :; do sleep 0.1; done'
   - type: $it run --name web box true
     err: web
     code: 125
@@ -75,6 +87,7 @@ rows:
   - type: $it exec no-such-vm true
     err: no-such-vm
     code: 125
+    docker: {code: 1}
 
   - type: $it logs web
     out: "one\ntwo\n"
@@ -97,10 +110,12 @@ rows:
     out: '/80/tcp -> 127.0.0.1:\d+\n/'
     podman:
       type: $it run -d --network slirp4netns --name ports -p 127.0.0.1:$port:80 box sleep 9 >/dev/null; $it port ports; $it rm -f -t 0 ports >/dev/null
+    docker: {type: $it port web}
   - type: $it top web | grep -c trap
     out: "1\n"
   - type: $it stats --no-stream web | grep -c web
     out: "1\n"
+    docker: {out: "0\n", err: stardust stats, code: 1, serviceDiffers: supports this command}
 
   - type: mkdir site; echo page >site/index.html; $it cp site web:/srv
   - type: $it cp web:/srv/site/index.html copy.html; cat copy.html
@@ -113,15 +128,18 @@ rows:
     err: no-such-file
     code: 6
     podman: {code: 125, why: exit codes}
+    docker: {code: 1, serviceDiffers: does not name the file}
 
   - type: $it rm web
     err: running
     code: 4
     podman: {code: 2, why: exit codes}
+    docker: {code: 1}
   - type: $it stop web
     out: "web\n"
   - type: $it wait web
     out: "4\n"
+    docker: {serviceDiffers: stops a container without a grace period}
   - type: $it ps -q
     out: "web\n"
     podman: {out: "", why: "`ps`"}
@@ -130,11 +148,13 @@ rows:
   - type: $it logs -f web
     out: "one\ntwo\nbye\n"
     err: warned
+    docker: {serviceDiffers: stops a container without a grace period}
   - type: $it logs web 2>&1 >/dev/null
     out: "warned\n"
   - type: $it exec web true
     code: 125
     podman: {code: 255, why: exit codes}
+    docker: {code: 1}
   - type: $it start web
     out: "web\n"
   - type: $it exec web cat /srv/site/index.html
@@ -152,6 +172,7 @@ rows:
   - type: $it rm -f web
     out: "web\n"
     podman: {type: $it rm -f -t 0 other, out: "other\n", why: missing commands}
+    docker: {type: $it rm -f other}
   - type: $it rm web
     err: web
     code: 3
@@ -175,6 +196,7 @@ rows:
   - type: $it images --format '{{.Repository}}' | grep -w box
     out: "box\n"
     podman: {out: "localhost/box\n", why: names of images}
+    docker: {out: "box\n"}
   - type: $it image inspect --format '{{.Config.Cmd}}' box
     out: "[echo the image's own]\n"
   - type: $it history box >/dev/null
@@ -183,6 +205,9 @@ rows:
   - type: $it rmi again
     out: "again\n"
     podman: {out: "Untagged: localhost/again:latest\n", why: names of images}
+    docker:
+      out: '/Untagged: again:latest\nDeleted: sha256:[0-9a-f]{64}\n/'
+      serviceDiffers: keeps the id of an image that is saved and loaded, so 'box' still has it
   - type: $it rmi no-such-image
     err: no-such-image
     code: 3
@@ -193,3 +218,4 @@ rows:
     err: no-such-command
     code: 2
     podman: {code: 125, why: exit codes}
+    docker: {code: 1}

@@ -85,6 +85,11 @@ final class ContainerHosts implements AutoCloseable {
                 "STARDUST_NODE", node.address() + ":" + node.portBase(), "STARDUST_TOKEN_FILE", token.toString()));
     }
 
+    /** Adds a namespace that reaches the hosts, and runs no node. */
+    Network.Namespace addMachine(String name) {
+        return network.add(name);
+    }
+
     Path files() {
         return nodes.directory().resolve("files");
     }

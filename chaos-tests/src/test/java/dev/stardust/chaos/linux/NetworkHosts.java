@@ -111,6 +111,11 @@ final class NetworkHosts implements SharedCluster.Hosts {
         return outside;
     }
 
+    /** Adds a namespace that reaches the hosts, and runs no node. */
+    Network.Namespace addMachine(String name) {
+        return network.add(name);
+    }
+
     Process serveOutside(String... command) throws IOException {
         return serve(outside, command);
     }
