@@ -55,7 +55,9 @@ class SshCommandsTest {
 
     @Test
     void anOlderAgentIsReportedWithTheRemedy() throws Exception {
-        CliRun run = forwardTo(output("usage: stardust-agent [--unix SOCKET [FOLDER]]\n", true), exit(2));
+        Output usage = output("usage: stardust-agent [--unix SOCKET [FOLDER]]\n", true);
+        // The agent rejects the tunnel, and then the older service too.
+        CliRun run = forwardTo(usage, exit(2), usage, exit(2));
         assertEquals(CliException.REFUSED, run.code());
         assertTrue(run.err().matches("(?s).*is too old .* Run 'stardust restart web'.*"), run.err());
     }
