@@ -148,46 +148,46 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
     @Test
     void vmsAndSnapshotsExpireButTheirCopiesDoNot() throws Exception {
         user.with("deploy", "{name: shop, vms: [{name: db, " + VM + "}]}").ok();
-        ApiClient ann = client(tokenOf("ann"));
-        user.out(RUN + "ann-a --ttl 1h " + JvmCluster.LINUX);
-        user.await("/vms/ann-a", "ready", "true");
-        String first = user.of("ann-a", "expires");
-        assertTrue(user.out("inspect ann-a").contains(first), first);
-        user.out("snapshot create ann-a --name ann-s --ttl 1h");
-        user.out("clone ann-a --name ann-b --ttl 2h");
-        user.out("clone ann-a --name kept");
-        user.out("run -d --name resumed --from ann-s");
-        user.out("snapshot restore ann-a ann-s");
-        user.out("migrate ann-a");
-        user.out("restart ann-a");
-        assertEquals(first, user.of("ann-a", "expires"));
-        assertTrue(user.get("/snapshots/ann-s").has("expires"));
+        ApiClient eve = client(tokenOf("eve"));
+        user.out(RUN + "eve-a --ttl 1h " + JvmCluster.LINUX);
+        user.await("/vms/eve-a", "ready", "true");
+        String first = user.of("eve-a", "expires");
+        assertTrue(user.out("inspect eve-a").contains(first), first);
+        user.out("snapshot create eve-a --name eve-s --ttl 1h");
+        user.out("clone eve-a --name eve-b --ttl 2h");
+        user.out("clone eve-a --name kept");
+        user.out("run -d --name resumed --from eve-s");
+        user.out("snapshot restore eve-a eve-s");
+        user.out("migrate eve-a");
+        user.out("restart eve-a");
+        assertEquals(first, user.of("eve-a", "expires"));
+        assertTrue(user.get("/snapshots/eve-s").has("expires"));
         assertEquals(
-                Set.of("vms/ann-a", "vms/ann-b", "snapshots/ann-s"),
+                Set.of("vms/eve-a", "vms/eve-b", "snapshots/eve-s"),
                 state().all(Kind.EXPIRIES).keySet());
 
-        String renewed = ann.ask(Vms.TTL, new Vms.Ttl(3600), "ann-a").expires();
+        String renewed = eve.ask(Vms.TTL, new Vms.Ttl(3600), "eve-a").expires();
         assertTrue(Instant.parse(renewed).isAfter(Instant.parse(first)));
         assertFalse(user.out("events").contains("time to live"), "a renewal is no event");
-        assertThrows(CliException.class, () -> ann.ask(Vms.TTL, new Vms.Ttl(1), "kept"));
-        assertThrows(CliException.class, () -> ann.ask(Vms.TTL, new Vms.Ttl(-1), "ann-a"));
+        assertThrows(CliException.class, () -> eve.ask(Vms.TTL, new Vms.Ttl(1), "kept"));
+        assertThrows(CliException.class, () -> eve.ask(Vms.TTL, new Vms.Ttl(-1), "eve-a"));
         String refusal = assertThrows(
                         CliException.class, () -> client(user.cli()).ask(Vms.TTL, new Vms.Ttl(1), "db"))
                 .getMessage();
         assertTrue(refusal.contains("belongs to deployment shop"), refusal);
         user.type(RUN + "never --ttl 0s " + JvmCluster.LINUX).refused(125, "at least one second");
 
-        assertNull(ann.ask(Vms.TTL, new Vms.Ttl(0), "ann-b").expires());
-        ann.ask(Vms.TTL, new Vms.Ttl(1), "ann-a");
-        ann.ask(Snapshots.TTL, new Vms.Ttl(1), "ann-s");
+        assertNull(eve.ask(Vms.TTL, new Vms.Ttl(0), "eve-b").expires());
+        eve.ask(Vms.TTL, new Vms.Ttl(1), "eve-a");
+        eve.ask(Snapshots.TTL, new Vms.Ttl(1), "eve-s");
         user.await("/events", "", "the VM has expired");
         user.await("/events", "", "the snapshot has expired");
         user.settle();
-        assertTrue(user.out("events").contains("set the time to live of VM ann-a"));
-        assertEquals(Set.of("db", "ann-b", "kept", "resumed"), state().vms().keySet());
-        assertEquals("ann-a-1\n", user.out("snapshot ls -q"));
+        assertTrue(user.out("events").contains("set the time to live of VM eve-a"));
+        assertEquals(Set.of("db", "eve-b", "kept", "resumed"), state().vms().keySet());
+        assertEquals("eve-a-1\n", user.out("snapshot ls -q"));
         assertEquals(Set.of(), state().all(Kind.EXPIRIES).keySet());
-        user.out("snapshot rm ann-a-1");
+        user.out("snapshot rm eve-a-1");
     }
 
     /** The clone boots without the unsynced file that its health check reads, so it cannot finish before the signal. */
