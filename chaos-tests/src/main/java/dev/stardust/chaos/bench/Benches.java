@@ -29,6 +29,7 @@ public final class Benches {
         all.put("dashboard", new DashboardCommand());
         all.put("density", new DensityCommand());
         all.put("disks", new DisksCommand());
+        all.put("docker-api", new DockerApiCommand());
         all.put("ingress", new IngressCommand());
         all.put("exits", new ExitsCommand());
         all.put("hotplug", new HotplugCommand());

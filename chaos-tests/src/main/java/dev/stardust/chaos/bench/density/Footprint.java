@@ -14,8 +14,8 @@ import java.util.Locale;
  * @param availableKib the host's available memory, with translated code counted as available
  * @param translatedKib the code that QEMU's emulator has translated
  */
-record Footprint(long pssKib, long availableKib, long translatedKib) {
-    static Footprint of(List<ProcessHandle> processes) throws IOException {
+public record Footprint(long pssKib, long availableKib, long translatedKib) {
+    public static Footprint of(List<ProcessHandle> processes) throws IOException {
         long pss = 0;
         long translated = 0;
         for (ProcessHandle process : processes) {
@@ -37,13 +37,13 @@ record Footprint(long pssKib, long availableKib, long translatedKib) {
         return (before.availableKib - availableKib) / 1024.0 / vms;
     }
 
-    static ReportTable table() {
+    public static ReportTable table() {
         return new ReportTable(
                 "MiB per VM", "VMs", "processes (PSS)", "drop in available memory", "translated code, not counted");
     }
 
     /** Returns a row of {@link #table}. */
-    String[] row(String label, Footprint before, int vms) {
+    public String[] row(String label, Footprint before, int vms) {
         return new String[] {
             label,
             Integer.toString(vms),
