@@ -101,8 +101,8 @@ public final class TestcontainersSteps {
     }
 
     private static PostgreSQLContainer postgres(String image) {
-        // On a busy host, an emulated guest may need more than the driver's 5 s for its first response.
-        return new PostgreSQLContainer(image(image, "postgres")).withUrlParam("sslResponseTimeout", "120000");
+
+        return new PostgreSQLContainer(image(image, "postgres"));
     }
 
     private static PostgreSQLContainer seeded() {
