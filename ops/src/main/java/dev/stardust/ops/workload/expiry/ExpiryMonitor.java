@@ -4,6 +4,7 @@ import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.event.EventLog;
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.cluster.retry.RetryPolicy;
 import dev.stardust.ops.api.Caller;
 import dev.stardust.ops.workload.deployment.DeploymentTeardown;
 import dev.stardust.ops.workload.vm.VmService;
@@ -26,7 +27,7 @@ import org.slf4j.LoggerFactory;
 public final class ExpiryMonitor implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(ExpiryMonitor.class);
     private static final long POLL_MS = 2_000;
-    private static final long RETRY_MS = 10_000;
+    private static final RetryPolicy AFTER_FAILURE = RetryPolicy.everyMs(10_000);
     private static final int REMOVALS_PER_POLL = 32;
 
     private final Lane lane = Background.shared().lane("expiry");
@@ -68,7 +69,7 @@ public final class ExpiryMonitor implements AutoCloseable {
                     busy.remove(kind + name);
                 } else {
                     LOG.warn("cannot remove the expired {}{} now: {}", kind, name, Causes.text(failure));
-                    Background.shared().after("expiry-retry", RETRY_MS, () -> busy.remove(kind + name));
+                    Background.shared().after("expiry-retry", AFTER_FAILURE.delayMs(), () -> busy.remove(kind + name));
                 }
             });
         }

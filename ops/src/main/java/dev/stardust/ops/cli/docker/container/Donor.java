@@ -37,7 +37,7 @@ final class Donor {
     private static final Logger LOG = LoggerFactory.getLogger(Donor.class);
     private static final int LIMIT_MINUTES = 10;
     private static final RetryPolicy SAMPLES = RetryPolicy.everyMs(2_000).within(Duration.ofMinutes(LIMIT_MINUTES));
-    private static final int MAX_SNAPSHOT_ATTEMPTS = 3;
+
     private static final int MAX_QUIET_SAMPLES = 30;
     private static final int MAX_PROC_BYTES = 4 << 20;
 
@@ -96,7 +96,8 @@ final class Donor {
         client.ask(Vms.RELEASE, null, twin.vm);
         reader = new VmLog(client, twin.vm, new VmLog.Selection(null, false, false), -1);
         Retry samples = SAMPLES.start();
-        for (int attempt = 0; attempt < MAX_SNAPSHOT_ATTEMPTS; attempt++) {
+        Retry attempts = RetryPolicy.IMMEDIATE.start();
+        do {
             awaitReady(samples);
             log().writeTo(guest);
             Snapshots.Snapshot snapshot = Jobs.result(
@@ -116,7 +117,7 @@ final class Donor {
             if (complete) {
                 return snapshot;
             }
-        }
+        } while (attempts.pause());
         throw new NotReadyException("its log does not pause long enough for a snapshot");
     }
 
