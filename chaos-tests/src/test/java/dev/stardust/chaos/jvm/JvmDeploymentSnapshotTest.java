@@ -185,7 +185,13 @@ class JvmDeploymentSnapshotTest extends OnThreeHosts {
         user.settle();
         assertTrue(user.out("events").contains("set the time to live of VM eve-a"));
         assertEquals(Set.of("db", "eve-b", "kept", "resumed"), state().vms().keySet());
-        assertEquals("eve-a-1\n", user.out("snapshot ls -q"));
+        // The other tests on this cluster leave snapshots.
+        assertEquals(
+                List.of("eve-a-1"),
+                user.out("snapshot ls -q")
+                        .lines()
+                        .filter(name -> name.startsWith("eve-"))
+                        .toList());
         assertEquals(Set.of(), state().all(Kind.EXPIRIES).keySet());
         user.out("snapshot rm eve-a-1");
     }
