@@ -75,7 +75,7 @@ final class Gateway implements Callable<Integer> {
         Events events = new Events();
         Images images = new Images(scope, events);
         ContainerApi containers = new ContainerApi(scope, defaults, images, events, server);
-        images.addTo(server, id -> containers.userOf(id).isPresent(), containers::vmOf);
+        images.addTo(server, containers::usesImage, containers::vmOf);
         new SystemEndpoints(scope, containers).addTo(server);
         server.on("GET /events", events::serve)
                 .on("GET " + STATUS, exchange -> {

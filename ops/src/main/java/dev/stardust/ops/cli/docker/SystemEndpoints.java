@@ -10,7 +10,6 @@ import dev.stardust.ops.resource.Nodes;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Stream;
 
 /** The endpoints that describe the gateway as a Docker engine, and those that name the features which it lacks. */
 record SystemEndpoints(Scope scope, ContainerApi containers) {
@@ -62,9 +61,7 @@ record SystemEndpoints(Scope scope, ContainerApi containers) {
     }
 
     private ObjectNode info() {
-        List<Nodes.Host> hosts = Stream.of(scope.client().ask(Nodes.HOSTS, null))
-                .filter(host -> host.state().equals("alive"))
-                .toList();
+        List<Nodes.Host> hosts = scope.livingHosts();
         Map<String, Long> counts = containers.counts();
         long all = counts.values().stream().mapToLong(Long::longValue).sum();
         long running = counts.getOrDefault("running", 0L);

@@ -12,7 +12,6 @@ import dev.stardust.ops.cli.docker.state.Events;
 import dev.stardust.ops.cli.docker.state.Scope;
 import java.io.IOException;
 import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.slf4j.Logger;
@@ -86,12 +85,9 @@ public final class ContainerApi {
         return container.vm;
     }
 
-    /** Returns the id of a container that was created from this image. */
-    public Optional<String> userOf(String imageId) {
-        return containers.all().stream()
-                .filter(each -> each.imageId.equals(imageId))
-                .map(each -> each.id)
-                .findAny();
+    /** Returns whether a container was created from this image. */
+    public boolean usesImage(String imageId) {
+        return containers.all().stream().anyMatch(each -> each.imageId.equals(imageId));
     }
 
     public WarmStatus warmStatus() {

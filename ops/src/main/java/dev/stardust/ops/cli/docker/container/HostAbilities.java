@@ -5,7 +5,6 @@ import dev.stardust.ops.resource.Nodes;
 import java.util.List;
 import java.util.function.Function;
 import java.util.function.Predicate;
-import java.util.stream.Stream;
 
 /**
  * What the living hosts can do for the gateway's token.
@@ -14,9 +13,7 @@ import java.util.stream.Stream;
  */
 record HostAbilities(boolean accelerated, boolean containers, boolean networks) {
     static HostAbilities of(Scope scope) {
-        List<Nodes.Host> hosts = Stream.of(scope.client().ask(Nodes.HOSTS, null))
-                .filter(host -> host.state().equals("alive"))
-                .toList();
+        List<Nodes.Host> hosts = scope.livingHosts();
         Predicate<Function<Nodes.Host, Boolean>> any =
                 ability -> hosts.stream().map(ability).anyMatch(Boolean.TRUE::equals);
         boolean allowed = scope.token().role().equals("administrator")

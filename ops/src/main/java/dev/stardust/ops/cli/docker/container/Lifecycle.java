@@ -34,10 +34,7 @@ record Lifecycle(
     /** Does nothing for a container that is running. */
     void start(Container container) throws IOException {
         start(container, () -> {
-            PortRelay relay = new PortRelay(client, container.vm, PortRelay.wantedBy(container));
-            container.listener = relay;
-            container.ports = relay.ports();
-            container.lastPorts = container.ports;
+            PortRelay relay = PortRelay.bind(client, container, PortRelay.wantedBy(container));
             if (container.provisioned && container.status == Container.Status.created) {
                 warm.record(container, "cold", "a client accessed its files before its start");
             }

@@ -174,13 +174,11 @@ record Monitor(ApiClient client, Containers containers, Machines machines, HeldG
             return;
         }
         try {
-            PortRelay relay = new PortRelay(
+            PortRelay relay = PortRelay.bind(
                     client,
-                    container.vm,
+                    container,
                     container.lastPorts.isEmpty() ? PortRelay.wantedBy(container) : container.lastPorts);
-            container.listener = relay;
-            container.ports = relay.ports();
-            container.lastPorts = container.ports;
+
             container.error = "";
             relay.open();
         } catch (IOException e) {

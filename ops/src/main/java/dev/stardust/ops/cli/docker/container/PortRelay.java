@@ -42,8 +42,16 @@ final class PortRelay implements Closeable {
 
     private boolean closed;
 
-    /** Binds the ports. Connections wait until {@link #open}. */
-    PortRelay(ApiClient client, String vm, List<Container.Port> wanted) throws IOException {
+    /** Binds the ports, and records them in the container. Connections wait until {@link #open}. */
+    static PortRelay bind(ApiClient client, Container container, List<Container.Port> wanted) throws IOException {
+        PortRelay relay = new PortRelay(client, container.vm, wanted);
+        container.listener = relay;
+        container.ports = List.copyOf(relay.listeners.keySet());
+        container.lastPorts = container.ports;
+        return relay;
+    }
+
+    private PortRelay(ApiClient client, String vm, List<Container.Port> wanted) throws IOException {
         this.client = client;
         this.vm = vm;
         for (Container.Port port : wanted) {
@@ -120,10 +128,6 @@ final class PortRelay implements Closeable {
             throw DockerException.invalid("invalid port " + number + ": the highest is " + MAX_PORT);
         }
         return number;
-    }
-
-    List<Container.Port> ports() {
-        return List.copyOf(listeners.keySet());
     }
 
     /** Starts to relay. The path to the guest is set up at once, so that the first connection does not wait for it. */

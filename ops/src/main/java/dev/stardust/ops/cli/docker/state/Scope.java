@@ -11,6 +11,8 @@ import java.io.IOException;
 import java.nio.file.Path;
 import java.security.SecureRandom;
 import java.util.HexFormat;
+import java.util.List;
+import java.util.stream.Stream;
 
 /**
  * The part of a cluster that a gateway works in.
@@ -55,6 +57,12 @@ public record Scope(ApiClient client, Tokens.Token token, Path directory, String
                             + "' is too long for the names of the Docker API: use a shorter one");
         }
         return name(kind) + digits.substring(0, Math.min(free, digits.length()));
+    }
+
+    public List<Nodes.Host> livingHosts() {
+        return Stream.of(client.ask(Nodes.HOSTS, null))
+                .filter(host -> host.state().equals("alive"))
+                .toList();
     }
 
     public <T> Records<T> records(String kind, Class<T> type) throws IOException {
