@@ -92,8 +92,8 @@ final class ContainerRequest {
     }
 
     /**
-     * Anonymous volumes cost time and rule out a warm start, so those of a test stay on the root disk. Those of the image do
-     * too, except for Compose, which passes them on to the container's replacement.
+     * Anonymous volumes cost time and rule out a warm start. They stay on the root disk if they would be removed with the
+     * container anyway: those of a test, and those of the image with {@code --rm}.
      */
     private static List<Container.Mount> mounts(Container container, List<String> requested) {
         Map<String, Container.Mount> mounts = new TreeMap<>();
@@ -108,7 +108,7 @@ final class ContainerRequest {
             }
         }
         boolean all = container.hostConfig.path("ReadonlyRootfs").asBoolean()
-                || (!container.ofTest() && container.labels().containsKey("com.docker.compose.project"));
+                || (!container.ofTest() && !container.removesItself());
         Set<String> inMemory = tmpfs(container).keySet();
         (all ? Json.keys(container.config.path("Volumes")) : container.ofTest() ? List.<String>of() : requested)
                 .stream()

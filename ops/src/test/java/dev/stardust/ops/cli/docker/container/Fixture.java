@@ -16,7 +16,7 @@ import java.util.List;
 /** The parts of a gateway that need no node. JSON is written with single quotes. */
 final class Fixture {
     static final String IMAGE = "{'Entrypoint':['entry'],'Cmd':['serve'],'Env':['A=image','B=image'],'User':'app',"
-            + "'ExposedPorts':{'80/tcp':{},'53/udp':{}},'Volumes':{'/data':{}},'Labels':{'org.testcontainers':'true'}}";
+            + "'ExposedPorts':{'80/tcp':{},'53/udp':{}},'Labels':{'org.testcontainers':'true'}}";
 
     private static final HostAbilities HOSTS = new HostAbilities(true, true, true);
 
@@ -46,8 +46,12 @@ final class Fixture {
     }
 
     Container container(String fields) {
+        return container(fields, json(IMAGE));
+    }
+
+    Container container(String fields, ObjectNode image) {
         ObjectNode request = json("{" + fields + "}").put("Image", "app");
-        Container container = ContainerRequest.parse(request, new Images.Image("app", "sha256:0", json(IMAGE)), scope);
+        Container container = ContainerRequest.parse(request, new Images.Image("app", "sha256:0", image), scope);
         container.name = "web";
         networks.join(container, request.at("/NetworkingConfig/EndpointsConfig"));
         volumes.provideFor(container);

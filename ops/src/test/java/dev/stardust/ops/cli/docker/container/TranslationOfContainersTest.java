@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import dev.stardust.ops.cli.docker.http.DockerException;
 import dev.stardust.ops.cli.docker.http.Json;
 import java.io.IOException;
@@ -70,15 +71,17 @@ class TranslationOfContainersTest {
 
     @Test
     void anImagesVolumeIsSeparateOnlyWhereItMustOutliveTheRootDisk() {
-        assertEquals(List.of(), gateway.container("").mounts);
-        assertEquals(List.of(), gateway.container(TEST + ",'Volumes':{'/x':{}}").mounts);
+        ObjectNode image = Fixture.json(Fixture.IMAGE).setAll(Fixture.json("{'Volumes':{'/data':{}}}"));
+        assertEquals(List.of(), gateway.container("'HostConfig':{'AutoRemove':true}", image).mounts);
+        assertEquals(List.of(), gateway.container(TEST + ",'Volumes':{'/x':{}}", image).mounts);
         for (String fields : List.of(
+                "",
                 "'Labels':{'com.docker.compose.project':'p'}",
                 "'HostConfig':{'ReadonlyRootfs':true}",
                 "'Volumes':{'/data/':{}}")) {
             assertEquals(
                     List.of("/data"),
-                    gateway.container(fields).mounts.stream()
+                    gateway.container(fields, image).mounts.stream()
                             .map(Container.Mount::target)
                             .toList(),
                     fields);
