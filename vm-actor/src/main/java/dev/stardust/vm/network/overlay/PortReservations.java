@@ -1,5 +1,8 @@
 package dev.stardust.vm.network.overlay;
 
+import org.slf4j.LoggerFactory;
+import org.slf4j.Logger;
+import java.nio.channels.SocketChannel;
 import dev.stardust.vm.network.BusyPorts;
 import dev.stardust.vm.network.PidFile;
 import dev.stardust.vm.spec.network.PortForward;
@@ -22,10 +25,11 @@ import java.util.TreeMap;
 import java.util.regex.Pattern;
 
 /**
- * Keeps a socket on each published port, so that the firewall never takes a port from a program of the host. The sockets
- * get no traffic. Nodes on one machine share them.
+ * Keeps a socket on each published port, so that the firewall never takes a port from a program of the host. Nodes on
+ * one machine share the sockets.
  */
 final class PortReservations {
+    private static final Logger LOG = LoggerFactory.getLogger(PortReservations.class);
     private static final Pattern OWNER = Pattern.compile("pid=([0-9]+)");
 
     private final Map<PortForward, NetworkChannel> held = new HashMap<>();
@@ -87,6 +91,24 @@ final class PortReservations {
                 .results()
                 .allMatch(owner -> PidFile.commandLine(Long.parseLong(owner.group(1))).stream()
                         .anyMatch(argument -> argument.startsWith("dev.stardust.")));
+    }
+
+    /** Resets the connections that arrived while the firewall had no rule for their port. They would wait forever. */
+    void resetStrayConnections() {
+        for (NetworkChannel socket : held.values()) {
+            if (socket instanceof ServerSocketChannel server) {
+                try {
+                    server.configureBlocking(false);
+                    for (SocketChannel stray; (stray = server.accept()) != null; ) {
+                        try (SocketChannel closed = stray) {
+                            closed.setOption(StandardSocketOptions.SO_LINGER, 0);
+                        }
+                    }
+                } catch (IOException e) {
+                    LOG.debug("cannot reset a stray connection, will retry: {}", e.getMessage());
+                }
+            }
+        }
     }
 
     private static void close(NetworkChannel socket) {

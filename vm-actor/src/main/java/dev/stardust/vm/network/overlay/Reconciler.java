@@ -148,6 +148,7 @@ final class Reconciler {
             applied = null;
             router.forget();
         }
+        reservations.resetStrayConnections();
         if (problem != null && !hadProblem) {
             LOG.warn("this host cannot join the cluster network: {}", problem);
         }
