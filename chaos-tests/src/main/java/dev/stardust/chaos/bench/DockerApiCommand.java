@@ -49,6 +49,7 @@ final class DockerApiCommand implements Callable<Integer>, Need.Declared {
     private static final String PREPARED = "prepared-postgres";
     private static final String PAUSED = "warm, after a pause";
     private static final String AT_ONCE = "warm, back to back";
+    private static final String UNPREPARED = "warm, without a spare";
     private static final String COLD = "a cold container";
     private static final String PODMAN = "podman";
 
@@ -160,7 +161,10 @@ final class DockerApiCommand implements Callable<Integer>, Need.Declared {
             pause();
             time(warm, database, PAUSED);
             time(warm, database, AT_ONCE);
-            requireWarm(2);
+            pause();
+            // A container on a network of its own gets no spare.
+            time(warm, database, UNPREPARED, "network");
+            requireWarm(3);
         }
         pause(); // The gateway's work in the background must not slow the others down.
         for (String database : List.of(SEEDED, EMPTY)) {
@@ -175,14 +179,15 @@ final class DockerApiCommand implements Callable<Integer>, Need.Declared {
     }
 
     /** Starts, times and removes a database. */
-    private void time(JavaClient client, String database, String how) throws IOException {
-        String id = start(client, database);
+    private void time(JavaClient client, String database, String how, String... options) throws IOException {
+        String id = start(client, database, options);
         took.add(database + how, Double.parseDouble(client.step("first-query-ms", id)));
         client.step("stop", id);
     }
 
-    private static String start(JavaClient client, String database) throws IOException {
-        String id = client.step(database);
+    private static String start(JavaClient client, String database, String... options) throws IOException {
+        String id = client.step(
+                Stream.concat(Stream.of(database), Stream.of(options)).toArray(String[]::new));
         // A count would keep the guest busy between two starts that are meant to follow each other at once.
         String rows = database.equals(EMPTY) ? ROWS : client.step("sql", id, "select max(id) from orders");
         if (!rows.equals(ROWS)) {
@@ -202,7 +207,7 @@ final class DockerApiCommand implements Callable<Integer>, Need.Declared {
     private ReportTable comparison() {
         ReportTable table = new ReportTable("database", "start", "median ms", "range", "ratio to podman");
         for (String database : List.of(SEEDED, EMPTY)) {
-            for (String how : List.of(PAUSED, AT_ONCE, COLD, PODMAN)) {
+            for (String how : List.of(PAUSED, AT_ONCE, UNPREPARED, COLD, PODMAN)) {
                 row(table, database, how, database + how);
             }
             if (database.equals(SEEDED)) {

@@ -71,14 +71,18 @@ public final class TestcontainersSteps {
     private String run(String[] step) throws Exception {
         return switch (step[0]) {
             // These steps start a container and return its id.
-            case "postgres" -> startDatabase(postgres("postgres"), "select 1");
-            case "seeded-postgres" -> startDatabase(seeded(), LAST_ORDER);
+            case "postgres" -> startDatabase(joining(postgres("postgres"), step), "select 1");
+            case "seeded-postgres" -> startDatabase(joining(seeded(), step), LAST_ORDER);
             case "prepared-postgres" ->
                 startDatabase(
                         postgres("prepared").waitingFor(Wait.forLogMessage(".*ready to accept connections.*\\s", 1)),
                         LAST_ORDER);
             case "mariadb" -> startDatabase(new MariaDBContainer(image("mariadb", "mariadb")), "select 1");
-            case "web" -> start(web(step[1]).withNetwork(network).withNetworkAliases(step[2]));
+            case "web" ->
+                start(
+                        step.length == 2
+                                ? web(step[1])
+                                : web(step[1]).withNetwork(network).withNetworkAliases(step[2]));
             case "built" -> start(built(step[1]));
 
             case "load" -> load(Path.of(step[1]));
@@ -103,6 +107,11 @@ public final class TestcontainersSteps {
     private static PostgreSQLContainer postgres(String image) {
 
         return new PostgreSQLContainer(image(image, "postgres"));
+    }
+
+    /** A second word in the step puts the database on the suite's network. */
+    private PostgreSQLContainer joining(PostgreSQLContainer database, String[] step) {
+        return step.length == 1 ? database : database.withNetwork(network);
     }
 
     private static PostgreSQLContainer seeded() {

@@ -142,6 +142,7 @@ class DockerApiSoakTest {
         client.step("stop", cold);
 
         client.step("stop", startWarmAndAddOrder(client));
+        eventually("a spare is paused", () -> DockerApiTest.pausedVms(user).size() == 1);
         String database = startWarmAndAddOrder(client);
         Path log = directory.resolve("followed.log");
         Process follower = new ProcessBuilder(gateway.host().wrap(List.of("docker", "logs", "-f", database)))
@@ -153,7 +154,7 @@ class DockerApiSoakTest {
         // Only this session has the table, so a new connection could not hide a broken one.
         client.step("sql", database, "create temporary table session as select 42 as answer");
 
-        String vm = Gateway.vm(database);
+        String vm = gateway.latestStart().path("vm").asText();
         String target = user.of(vm, "host").equals("node-2") ? "node-3" : "node-2";
         user.cli().runLong("migrate", vm, "--to", target).ok();
         assertEquals(target, user.of(vm, "host"));
@@ -183,6 +184,41 @@ class DockerApiSoakTest {
     private static void logAndAwait(JavaClient client, String database, String word, Path log) throws IOException {
         client.step("sql", database, "do $$ begin raise log 'marker %', '" + word + "'; end $$");
         eventually(() -> assertTrue(Files.readString(log).contains("marker " + word), Files.readString(log)));
+    }
+
+    @Test
+    void spareGivesItsCapacityToAnotherContainer() throws Exception {
+        assumeDocker();
+        startGateway("--warm", "--memory", "2GiB");
+        JavaClient client = javaClient(ServiceImage.BUSYBOX);
+        client.step("stop", client.step("web", "page"));
+        gateway.awaitSnapshots(1);
+        client.step("stop", client.step("web", "page"));
+        eventually("a spare is paused", () -> DockerApiTest.pausedVms(user).size() == 1);
+
+        // Each of the three hosts holds one such guest.
+        Shell shell = gateway.host().shell(directory.resolve("shell"));
+        for (int i = 0; i < 3; i++) {
+            out(shell, "$it run -d localhost/busybox sleep 100000");
+        }
+        assertEquals(List.of(), DockerApiTest.pausedVms(user));
+    }
+
+    @Test
+    void eventsShowTheExitCodeOfEachRestart() throws Exception {
+        assumeDocker();
+        startGateway();
+        javaClient(ServiceImage.BUSYBOX).close();
+        Shell shell = gateway.host().shell(directory.resolve("shell"));
+        out(shell, "$it run -d --name job --restart on-failure:2 localhost/busybox sh -c 'sleep 2; exit 7'");
+        eventually(() -> assertEquals("exited", out(shell, "$it inspect -f '{{.State.Status}}' job")));
+
+        assertEquals("7", out(shell, "$it wait job"));
+        assertEquals(
+                "7\n7\n7",
+                out(
+                        shell,
+                        "$it events --since 0 --until $(($(date +%s) + 1)) --filter event=die --format {{.Actor.Attributes.exitCode}}"));
     }
 
     @Test

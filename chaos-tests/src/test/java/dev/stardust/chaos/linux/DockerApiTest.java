@@ -2,6 +2,7 @@ package dev.stardust.chaos.linux;
 
 import static dev.stardust.testing.Eventually.eventually;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 
 import com.fasterxml.jackson.databind.JsonNode;
@@ -12,6 +13,7 @@ import dev.stardust.chaos.docker.ServiceImage;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.List;
 import org.junit.jupiter.api.Order;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -57,6 +59,7 @@ class DockerApiTest {
                 assertEquals("0,used,", client.step("exec", warm, "wget -qO- first"));
                 assertEquals("0,copied,", client.step("exec", cold, "wget -qO- second"));
                 assertEquals("running", user.of(Gateway.vm(warm), "state"));
+                assertSpareIsUsedOnce(user, gateway, client);
             }
             // The client was killed. The gateway still renews the expiry, so only the cleaner can remove its guests.
             eventually("the cleaner has removed the guests", () -> user.out("ps -a -q")
@@ -64,5 +67,30 @@ class DockerApiTest {
                     .noneMatch(vm -> vm.equals(Gateway.vm(cold)) || vm.equals(Gateway.vm(warm))));
         }
         eventually(() -> assertEquals("", user.out("ps -a -q")));
+    }
+
+    private static void assertSpareIsUsedOnce(Operator user, Gateway gateway, JavaClient client) throws Exception {
+        String first = client.step("web", "copied");
+        assertEquals("warm", gateway.latestStart().path("kind").asText());
+        assertEquals("0,,", client.step("exec", first, "echo used >/www/index.html"));
+        client.step("stop", first);
+        eventually("a spare is paused", () -> pausedVms(user).size() == 1);
+        String spare = pausedVms(user).get(0);
+
+        String second = client.step("web", "copied");
+        assertEquals(spare, gateway.latestStart().path("vm").asText());
+        assertEquals("copied|serving", client.step("logs", second));
+        assertEquals("copied", client.step("get", second));
+        assertEquals("0," + spare + ",", client.step("exec", second, "busybox hostname"));
+        client.step("stop", second);
+        assertFalse(user.out("ps -a -q").contains(spare));
+    }
+
+    static List<String> pausedVms(Operator user) {
+        return user.get("/vms")
+                .valueStream()
+                .filter(vm -> vm.path("state").asText().equals("paused"))
+                .map(vm -> vm.path("name").asText())
+                .toList();
     }
 }

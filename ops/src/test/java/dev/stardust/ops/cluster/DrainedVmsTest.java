@@ -81,7 +81,7 @@ class DrainedVmsTest {
                         runs ? null : 0,
                         runs,
                         restarts)
-                .withRun(new RunView(sinceMs, stop, crashed ? new RunView.Crash("code 1", 1) : null, 0));
+                .withRun(new RunView(sinceMs, stop, crashed ? new RunView.Crash("code 1", 1, 1) : null, 0));
         assertEquals(
                 expected,
                 DrainedVms.gate(state, new SurgePolicy(state), new DrainedVms.Running("web", 2), false)

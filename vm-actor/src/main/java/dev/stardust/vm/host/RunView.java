@@ -12,6 +12,11 @@ import com.fasterxml.jackson.annotation.JsonInclude;
  */
 @JsonInclude(JsonInclude.Include.NON_NULL)
 public record RunView(long beganMs, StopCause.Kind stop, Crash after, long totalRestarts) {
-    /** The end of a run that nobody stopped. */
-    public record Crash(String reason, long ranMs) {}
+    /**
+     * The end of a run that nobody stopped.
+     *
+     * @param exitCode null unless the main command has exited
+     */
+    @JsonInclude(JsonInclude.Include.NON_NULL)
+    public record Crash(String reason, long ranMs, Integer exitCode) {}
 }

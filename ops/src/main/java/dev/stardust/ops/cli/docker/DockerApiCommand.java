@@ -192,10 +192,10 @@ public final class DockerApiCommand {
                 table.print(out);
             }
             if (!status.starts().isEmpty()) {
-                TextTable table = new TextTable("CONTAINER", "IMAGE", "START", "REASON");
+                TextTable table = new TextTable("CONTAINER", "VM", "IMAGE", "START", "REASON");
                 status.starts()
-                        .forEach(each ->
-                                table.row(each.container(), each.image(), each.kind(), Printable.of(each.reason())));
+                        .forEach(each -> table.row(
+                                each.container(), each.vm(), each.image(), each.kind(), Printable.of(each.reason())));
                 out.println();
                 table.print(out);
             }

@@ -75,6 +75,9 @@ public final class VmViews {
                 status == null ? null : entry.drift(),
                 VmSettingsView.of(entry),
                 restartPending ? true : null,
+                view == null || view.run() == null || view.run().after() == null
+                        ? null
+                        : view.run().after().exitCode(),
                 entry.spec().linux() != null ? true : null,
                 view == null ? null : view.guest().held(),
                 NetworkMember.find(state, vm)

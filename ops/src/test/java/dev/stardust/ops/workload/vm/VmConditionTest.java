@@ -37,7 +37,7 @@ class VmConditionTest {
         "5, 200, 399, RESTARTED", "5, 200, 400, UP", "5, 590, 600, UP"
     })
     void aRestartedVmRecoversByOutlastingItsLastRun(int restarts, long ranS, long upS, VmCondition.Kind expected) {
-        RunView run = new RunView(BEGAN_MS, null, new RunView.Crash("code 1", ranS * 1_000), restarts);
+        RunView run = new RunView(BEGAN_MS, null, new RunView.Crash("code 1", ranS * 1_000, 1), restarts);
         assertEquals(expected, judge("app", view("running", null, restarts).withRun(run), upS));
     }
 

@@ -102,7 +102,7 @@ final class RestartTracker {
     /** Returns the record after the VM has stopped. A long run resets the restart count. */
     VmRecord exited(VmRecord vm) {
         long ranMs = System.currentTimeMillis() - beganMs;
-        lastCrash = stopOf(vm) == null ? new RunView.Crash(vm.reason(), ranMs) : null;
+        lastCrash = stopOf(vm) == null ? new RunView.Crash(vm.reason(), ranMs, vm.exitCode()) : null;
         return ranMs < RestartPolicy.RESET_AFTER_MS ? vm : vm.withRestartState(vm.stoppedIn(), 0);
     }
 

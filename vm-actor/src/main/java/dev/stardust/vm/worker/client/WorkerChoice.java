@@ -3,16 +3,19 @@ package dev.stardust.vm.worker.client;
 import dev.stardust.cluster.background.Background;
 import dev.stardust.cluster.background.Lane;
 import dev.stardust.cluster.protocol.Causes;
+import dev.stardust.hypervisor.libc.HostSystem;
 import dev.stardust.vm.platform.DataLayout;
 import dev.stardust.vm.spec.driver.Capability;
 import dev.stardust.vm.worker.protocol.CreateMachine;
 import dev.stardust.vm.worker.protocol.WorkerException;
+import dev.stardust.vm.worker.qemu.QemuFiles;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.Comparator;
+import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -178,7 +181,24 @@ final class WorkerChoice {
                 .filter(slot -> slot.load() > 0 && !Collections.disjoint(slot.volumes, volumes));
     }
 
+    private void retireWorkersThatCannotStartQemu() {
+        for (WorkerSlot slot : List.copyOf(workers.slots.values())) {
+            if (slot.qemu
+                    && hasCapacity(slot)
+                    && ProcessHandle.of(slot.handle.process().pid())
+                            .flatMap(process -> process.info().startInstant())
+                            .filter(QemuFiles::replacedSince)
+                            .isPresent()) {
+                slot.retired = true;
+                shutDownIfIdle(slot);
+            }
+        }
+    }
+
     private WorkerSlot sharedSlot(WorkerUse use, String group) {
+        if (use.qemu() && settings.confined() && HostSystem.IS_LINUX && workers.startsProcesses()) {
+            retireWorkersThatCannotStartQemu();
+        }
         return sharedSlots(use.qemu(), use.fenced(), group)
                 .max(Comparator.comparingInt(WorkerSlot::load).thenComparing(slot -> slot.group != null))
                 .orElseGet(() -> workers.spawn(use));

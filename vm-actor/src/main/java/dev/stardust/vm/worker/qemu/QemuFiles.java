@@ -8,6 +8,8 @@ import dev.stardust.vm.platform.RunsIn;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.time.Instant;
 import java.util.List;
 
 /** Adds the Landlock rules for the system files that QEMU needs. */
@@ -35,7 +37,30 @@ public final class QemuFiles {
                 files.read(Path.of(path));
             }
         }
-        files.execute(Programs.require(Programs.SETPRIV, "util-linux"))
-                .execute(Programs.require(Programs.QEMU, "qemu-system-x86"));
+        programs().forEach(files::execute);
+    }
+
+    private static List<Path> programs() throws IOException {
+        return List.of(
+                Programs.require(Programs.SETPRIV, "util-linux"), Programs.require(Programs.QEMU, "qemu-system-x86"));
+    }
+
+    /** Whether a package upgrade has replaced a program. A rule names the old file, so it does not allow the new one. */
+    public static boolean replacedSince(Instant time) {
+        try {
+            return changedSince(programs(), time);
+        } catch (IOException e) {
+            return true; // The start of a new worker reports the cause.
+        }
+    }
+
+    /** A package keeps the modification time of its build, so only the inode's time shows the upgrade. */
+    static boolean changedSince(List<Path> files, Instant time) throws IOException {
+        for (Path file : files) {
+            if (((FileTime) Files.getAttribute(file, "unix:ctime")).toInstant().isAfter(time)) {
+                return true;
+            }
+        }
+        return false;
     }
 }

@@ -23,6 +23,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
+import org.apache.commons.io.input.BoundedInputStream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -81,7 +82,7 @@ final class Cleaner implements Closeable {
             }
             count(1);
             try {
-                InputStream limited = org.apache.commons.io.input.BoundedInputStream.builder()
+                InputStream limited = BoundedInputStream.builder()
                         .setInputStream(client.getInputStream())
                         .setMaxCount(MAX_BYTES)
                         .get();

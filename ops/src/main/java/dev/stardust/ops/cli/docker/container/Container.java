@@ -54,7 +54,10 @@ final class Container {
     record Port(String address, int hostPort, int guestPort) {}
 
     String id;
-    String vm;
+
+    /** Changes if the first start takes a spare. */
+    volatile String vm;
+
     String imageId;
     String created;
     ObjectNode config;

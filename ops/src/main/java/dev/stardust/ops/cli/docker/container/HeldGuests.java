@@ -39,7 +39,7 @@ record HeldGuests(ApiClient client, Containers containers, Machines machines, St
 
     private void boot(Container container, GuestFiles guest) throws IOException {
         if (container.provisioned) {
-            client.askWith(Vms.HOLD + "=true", Vms.START, null, container.vm);
+            machines.startHeld(container.vm);
             files.unpack(container, guest, false);
         } else {
             machines.provision(container, () -> {

@@ -38,7 +38,7 @@ record Lifecycle(
             if (container.provisioned && container.status == Container.Status.created) {
                 warm.record(container, "cold", "a client accessed its files before its start");
             }
-            if (container.provisioned || !warm.resume(container)) {
+            if (container.provisioned || !warm.resume(container, relay)) {
                 guests.hold(container);
                 while (!container.attachments.isEmpty()) {
                     Attachments.connect(client, container, container.attachments.remove(0));

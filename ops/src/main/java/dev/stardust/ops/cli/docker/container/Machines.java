@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.BooleanSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -27,6 +28,7 @@ final class Machines {
     private final Containers containers;
     private final VmRequests requests;
     private final Set<String> expiring = ConcurrentHashMap.newKeySet();
+    private volatile BooleanSupplier freeCapacity = () -> false;
 
     Machines(Scope scope, GuestDefaults defaults, Images images, VmRequests requests, Containers containers) {
         this.containers = containers;
@@ -98,6 +100,33 @@ final class Machines {
 
     /** Sends {@code POST /vms}. A failure may leave the VM behind. */
     void run(ObjectNode vm) {
+        withCapacity(() -> runIfItFits(vm), () -> remove(vm.path("name").asText()));
+    }
+
+    /** Boots a stopped VM with its command held. */
+    void startHeld(String vm) {
+        withCapacity(() -> client.askWith(Vms.HOLD + "=true", Vms.START, null, vm), () -> {});
+    }
+
+    private void withCapacity(Runnable request, Runnable undo) {
+        try {
+            request.run();
+        } catch (CliException e) {
+            if (e.exitCode() != CliException.REFUSED || !freeCapacity.getAsBoolean()) {
+                throw e;
+            }
+            undo.run();
+            request.run();
+        }
+    }
+
+    /** @param action is called when the cluster refuses a VM, and returns whether it has removed others */
+    void freeCapacityWith(BooleanSupplier action) {
+        freeCapacity = action;
+    }
+
+    /** Like {@link #run}, but frees no capacity. */
+    void runIfItFits(ObjectNode vm) {
         if (vm.has("ttlS")) {
             expiring.add(vm.path("name").asText());
         }

@@ -140,7 +140,11 @@ record Monitor(ApiClient client, Containers containers, Machines machines, HeldG
             }
         } else if (vm.state().matches("running|paused|sleeping")
                 && (container.active() || (container.heldSince == null && vm.exitCode() == null))) {
-            runs(container, vm, before == null ? vm : before);
+            runs(
+                    container,
+                    vm,
+                    before == null ? vm : before,
+                    details.path("lastExitCode").asInt(Transitions.KILLED));
         }
     }
 
@@ -152,9 +156,9 @@ record Monitor(ApiClient client, Containers containers, Machines machines, HeldG
         }
     }
 
-    private void runs(Container container, Vms.Vm vm, Vms.Vm before) throws IOException {
+    private void runs(Container container, Vms.Vm vm, Vms.Vm before, int lastExitCode) throws IOException {
         if (container.status == Container.Status.running && restarts(vm) > restarts(before)) {
-            transitions.exited(container, Transitions.KILLED, true); // The exit fell between two polls.
+            transitions.exited(container, lastExitCode, true); // The exit fell between two polls.
         }
         reopenPorts(container);
         if (!container.active() || container.status == Container.Status.restarting) {

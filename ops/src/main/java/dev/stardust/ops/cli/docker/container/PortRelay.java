@@ -34,7 +34,7 @@ final class PortRelay implements Closeable {
     private static final int BACKLOG = 1_024;
 
     private final ApiClient client;
-    private final String vm;
+    private final Container container;
     private final Map<Container.Port, ServerSocket> listeners = new LinkedHashMap<>();
 
     /** Guarded by this. */
@@ -44,16 +44,16 @@ final class PortRelay implements Closeable {
 
     /** Binds the ports, and records them in the container. Connections wait until {@link #open}. */
     static PortRelay bind(ApiClient client, Container container, List<Container.Port> wanted) throws IOException {
-        PortRelay relay = new PortRelay(client, container.vm, wanted);
+        PortRelay relay = new PortRelay(client, container, wanted);
         container.listener = relay;
         container.ports = List.copyOf(relay.listeners.keySet());
         container.lastPorts = container.ports;
         return relay;
     }
 
-    private PortRelay(ApiClient client, String vm, List<Container.Port> wanted) throws IOException {
+    private PortRelay(ApiClient client, Container container, List<Container.Port> wanted) throws IOException {
         this.client = client;
-        this.vm = vm;
+        this.container = container;
         for (Container.Port port : wanted) {
             try {
                 ServerSocket listener =
@@ -130,6 +130,11 @@ final class PortRelay implements Closeable {
         return number;
     }
 
+    /** Takes over a forwarder that is connected to the guest already. Must precede {@link #open}. */
+    synchronized void adopt(PortForwarder connected) {
+        forwarder = CompletableFuture.completedFuture(connected);
+    }
+
     /** Starts to relay. The path to the guest is set up at once, so that the first connection does not wait for it. */
     void open() {
         listeners.forEach(
@@ -154,7 +159,7 @@ final class PortRelay implements Closeable {
         try (connection) {
             forwarder().join().forward(connection, guestPort);
         } catch (IOException | CompletionException e) {
-            LOG.info("cannot relay a connection to port {} of VM {}: {}", guestPort, vm, Causes.text(e));
+            LOG.info("cannot relay a connection to port {} of VM {}: {}", guestPort, container.vm, Causes.text(e));
         }
     }
 
@@ -168,14 +173,18 @@ final class PortRelay implements Closeable {
                 || (forwarder.isDone() && forwarder.join().failure().isDone())) {
             closeForwarder();
             forwarder = CompletableFuture.supplyAsync(
-                    this::connect, Background.shared().executor("docker-port"));
+                    this::reconnect, Background.shared().executor("docker-port"));
         }
         return forwarder;
     }
 
-    private PortForwarder connect() {
+    static PortForwarder connect(ApiClient client, String vm) throws IOException {
+        return new PortForwarder(new ApiAgentSessions(client, vm), warning -> LOG.debug("VM {}: {}", vm, warning));
+    }
+
+    private PortForwarder reconnect() {
         try {
-            return new PortForwarder(new ApiAgentSessions(client, vm), warning -> LOG.debug("VM {}: {}", vm, warning));
+            return connect(client, container.vm);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }

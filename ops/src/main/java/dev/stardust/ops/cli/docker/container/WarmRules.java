@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeSet;
@@ -43,6 +44,11 @@ final class WarmRules {
             return Optional.of("it has extra hosts, which it may need in order to start");
         }
         return Optional.empty();
+    }
+
+    /** A spare must expire, and cannot have the names that each container has in a user-defined network. */
+    static boolean takesSpare(Container container) {
+        return container.ofTest() && container.networks.equals(Map.of(DockerNetworks.BRIDGE, List.of()));
     }
 
     /** Returns the published ports, which a client will wait for, or else the exposed ones. */

@@ -50,6 +50,7 @@ final class WarmStarts {
     private final VmRequests requests;
     private final Machines machines;
     private final StagedFiles files;
+    private final Spares spares;
     private final Records<Failure> failures;
 
     /** The replayed log of each container that started warm. */
@@ -78,30 +79,32 @@ final class WarmStarts {
         this.requests = requests;
         this.machines = machines;
         this.files = files;
+        spares = new Spares(scope, machines);
+        machines.freeCapacityWith(spares::removeAll);
         failures = scope.records("failures", Failure.class);
         logs = scope.records("logs", DonorLog.class);
     }
 
     /** Creates and starts the container's VM, or returns false if it must start cold. The caller holds its lock. */
-    boolean resume(Container container) throws IOException {
+    boolean resume(Container container, PortRelay relay) throws IOException {
         Optional<String> reason =
                 defaults.warm() ? WarmRules.whyCold(container) : Optional.of("the gateway runs without --warm");
         if (reason.isEmpty()) {
-            reason = tryResume(container);
+            reason = tryResume(container, relay);
         }
         record(container, reason.isEmpty() ? "warm" : "cold", reason.orElse(""));
         return reason.isEmpty();
     }
 
     synchronized void record(Container container, String kind, String reason) {
-        starts.add(new WarmStatus.Start(container.name, container.image(), kind, reason));
+        starts.add(new WarmStatus.Start(container.name, container.vm, container.image(), kind, reason));
         if (starts.size() > KEPT_ENTRIES) {
             starts.remove();
         }
     }
 
     /** Returns why the start must be cold. */
-    private Optional<String> tryResume(Container container) throws IOException {
+    private Optional<String> tryResume(Container container, PortRelay relay) throws IOException {
         HostAbilities hosts = HostAbilities.of(scope);
         if (!hosts.networks()) {
             return Optional.of(
@@ -135,21 +138,35 @@ final class WarmStarts {
             return Optional.of(prepare(name, container, hosts, named));
         }
         try {
-            machines.provision(container, () -> resumeFrom(snapshot.get(), container, vm));
+            machines.provision(container, () -> resumeFrom(snapshot.get(), container, vm, relay));
             return Optional.empty();
         } catch (IOException | CliException e) {
             return Optional.of("cannot resume from " + name + ": " + e.getMessage());
         }
     }
 
-    private void resumeFrom(Snapshots.Snapshot snapshot, Container container, ObjectNode vm) throws IOException {
+    private void resumeFrom(Snapshots.Snapshot snapshot, Container container, ObjectNode vm, PortRelay relay)
+            throws IOException {
         vm.retain(WarmRules.OWN_FIELDS).put("base", snapshot.name());
         if (!vm.has("egress")) {
             vm.putArray("egress").add("0.0.0.0/0"); // A copy would inherit the donor's isolation.
         }
         String now = Instant.now().toString();
-        machines.run(vm);
         String key = snapshot.name() + snapshot.made();
+        ObjectNode ofAnyCopy = vm.deepCopy().remove(List.of("name", "labels"));
+        String spareKey = key + ofAnyCopy;
+        Optional<Spares.Spare> spare = spares.take(spareKey);
+        if (spare.isPresent()) {
+            container.vm = spare.get().vm();
+            relay.adopt(spare.get().forwarder());
+        } else {
+            machines.run(vm);
+            // The replayed log lets a client connect at once, and its timeouts must not include the guest's recovery.
+            relay.adopt(PortRelay.connect(client, container.vm));
+        }
+        if (WarmRules.takesSpare(container)) {
+            spares.replenish(spareKey, ofAnyCopy);
+        }
         DonorLog log = cachedLog(key);
         if (log == null) {
             log = DonorLog.readFrom(new GuestFiles(client, container.vm));
@@ -257,8 +274,9 @@ final class WarmStarts {
         failures.clear();
     }
 
-    /** Cancels the snapshots that are not ready, and removes their VMs. */
+    /** Cancels the snapshots that are not ready, and removes their VMs and the spares. */
     void cancel() {
+        spares.close();
         pending.values().forEach(Donor::cancel);
         donors.shutdownAndWait(TimeUnit.MINUTES.toMillis(2));
     }

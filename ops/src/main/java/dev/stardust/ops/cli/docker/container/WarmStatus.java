@@ -19,7 +19,8 @@ public record WarmStatus(List<Snapshot> snapshots, List<Start> starts) {
     /**
      * The first start of a container.
      *
+     * @param vm the name of its VM
      * @param kind {@code warm} or {@code cold}
      */
-    public record Start(String container, String image, String kind, String reason) {}
+    public record Start(String container, String vm, String image, String kind, String reason) {}
 }

@@ -1,12 +1,14 @@
 package dev.stardust.ops.cli.docker.image;
 
 import com.fasterxml.jackson.databind.JsonNode;
+import dev.stardust.chunk.format.ArchiveImage;
 import dev.stardust.ops.apiclient.CliException;
 import dev.stardust.ops.cli.docker.http.DockerException;
 import dev.stardust.ops.cli.docker.http.Exchange;
 import dev.stardust.ops.cli.docker.http.Json;
 import dev.stardust.ops.cli.image.ImageLoadCommand;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -16,13 +18,21 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Predicate;
+import org.apache.commons.io.input.BoundedInputStream;
 
 /** Serves {@code docker load} and {@code docker save}. */
 record ArchiveEndpoints(ImageCatalog catalog, ImageFiles files) {
     void load(Exchange exchange) throws IOException {
         try (ImageFiles.Work work = files.newDirectory()) {
             Path archive = work.path().resolve("loaded.tar");
-            Files.copy(exchange.input(), archive);
+            InputStream input = BoundedInputStream.builder()
+                    .setInputStream(exchange.input())
+                    .setMaxCount(ArchiveImage.MAX_BYTES + 1)
+                    .get();
+            if (Files.copy(input, archive) > ArchiveImage.MAX_BYTES) {
+                throw DockerException.invalid("the image archive is larger than " + (ArchiveImage.MAX_BYTES >> 30)
+                        + " GiB: save each image to its own archive");
+            }
             List<List<String>> images = tagsOfImages(archive);
             Messages.respond(exchange, messages -> {
                 for (int i = 0; i < images.size(); i++) {

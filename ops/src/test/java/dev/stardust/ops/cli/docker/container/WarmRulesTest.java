@@ -2,6 +2,7 @@ package dev.stardust.ops.cli.docker.container;
 
 import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
@@ -55,6 +56,15 @@ class WarmRulesTest {
         assertEquals(Set.of("app"), WarmRules.namedBy(database, all, files));
         app.networks = Map.of("another", List.of("app"));
         assertEquals(Set.of(), WarmRules.namedBy(database, all, files));
+    }
+
+    @Test
+    void onlyATestsContainerOnTheDefaultNetworkTakesASpare() {
+        Container ofTest = gateway.container("'Labels':{'org.testcontainers':'true'}");
+        assertTrue(WarmRules.takesSpare(ofTest));
+        assertFalse(WarmRules.takesSpare(gateway.container("")));
+        ofTest.networks = Map.of("test", List.of());
+        assertFalse(WarmRules.takesSpare(ofTest));
     }
 
     @Test
