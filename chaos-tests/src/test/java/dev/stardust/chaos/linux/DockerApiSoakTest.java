@@ -143,7 +143,9 @@ class DockerApiSoakTest {
 
         client.step("stop", startWarmAndAddOrder(client));
         eventually("a spare is paused", () -> DockerApiTest.pausedVms(user).size() == 1);
+        List<String> spares = DockerApiTest.pausedVms(user);
         String database = startWarmAndAddOrder(client);
+        assertEquals(spares, List.of(gateway.latestStart().path("vm").asText()));
         Path log = directory.resolve("followed.log");
         Process follower = new ProcessBuilder(gateway.host().wrap(List.of("docker", "logs", "-f", database)))
                 .redirectErrorStream(true)
@@ -199,6 +201,7 @@ class DockerApiSoakTest {
         // Each of the three hosts holds one such guest.
         Shell shell = gateway.host().shell(directory.resolve("shell"));
         for (int i = 0; i < 3; i++) {
+            assertEquals(1, DockerApiTest.pausedVms(user).size());
             out(shell, "$it run -d localhost/busybox sleep 100000");
         }
         assertEquals(List.of(), DockerApiTest.pausedVms(user));
@@ -210,7 +213,10 @@ class DockerApiSoakTest {
         startGateway();
         javaClient(ServiceImage.BUSYBOX).close();
         Shell shell = gateway.host().shell(directory.resolve("shell"));
-        out(shell, "$it run -d --name job --restart on-failure:2 localhost/busybox sh -c 'sleep 2; exit 7'");
+        String job =
+                out(shell, "$it run -d --name job --restart on-failure:2 localhost/busybox sh -c 'sleep 4; exit 7'");
+        // The gateway needs this field when a restart falls between two of its polls.
+        user.await("/vms/" + Gateway.vm(job), "lastExitCode", "7");
         eventually(() -> assertEquals("exited", out(shell, "$it inspect -f '{{.State.Status}}' job")));
 
         assertEquals("7", out(shell, "$it wait job"));

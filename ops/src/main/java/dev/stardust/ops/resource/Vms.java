@@ -187,7 +187,7 @@ public final class Vms {
      * @param drift the fields that {@code update} or {@code device} changed since the last deploy; missing if there are
      *     none
      * @param restartPending true if it has stopped and its restart policy will start it again; else missing
-     * @param lastExitCode the exit code after which its restart policy began the current run; else missing
+     * @param lastExitCode the exit code of the previous run, if the restart policy started this one; else missing
      * @param guestAgent true if the VM starts with the guest agent, even if the agent is not ready; else missing
      * @param held true if its main command waits until the VM is released; else missing
      * @param membership missing if it is not on the cluster network

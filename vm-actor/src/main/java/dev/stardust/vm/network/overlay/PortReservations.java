@@ -1,8 +1,5 @@
 package dev.stardust.vm.network.overlay;
 
-import org.slf4j.LoggerFactory;
-import org.slf4j.Logger;
-import java.nio.channels.SocketChannel;
 import dev.stardust.vm.network.BusyPorts;
 import dev.stardust.vm.network.PidFile;
 import dev.stardust.vm.spec.network.PortForward;
@@ -16,6 +13,7 @@ import java.net.StandardSocketOptions;
 import java.nio.channels.DatagramChannel;
 import java.nio.channels.NetworkChannel;
 import java.nio.channels.ServerSocketChannel;
+import java.nio.channels.SocketChannel;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
@@ -23,6 +21,8 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Keeps a socket on each published port, so that the firewall never takes a port from a program of the host. Nodes on

@@ -189,6 +189,7 @@ final class WorkerChoice {
                             .flatMap(process -> process.info().startInstant())
                             .filter(QemuFiles::replacedSince)
                             .isPresent()) {
+                LOG.info("worker {} gets no more VMs, because QEMU or setpriv was upgraded", slot.handle.id());
                 slot.retired = true;
                 shutDownIfIdle(slot);
             }

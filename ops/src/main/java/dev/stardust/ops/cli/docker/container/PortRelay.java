@@ -133,6 +133,17 @@ final class PortRelay implements Closeable {
     /** Takes over a forwarder that is connected to the guest already. Must precede {@link #open}. */
     synchronized void adopt(PortForwarder connected) {
         forwarder = CompletableFuture.completedFuture(connected);
+        if (listeners.isEmpty()) {
+            closeForwarder();
+            forwarder = null;
+        }
+    }
+
+    /** Waits until the guest can take connections. After a failure, the first connection tries again. */
+    void awaitPath() {
+        if (!listeners.isEmpty()) {
+            forwarder().exceptionally(failure -> null).join();
+        }
     }
 
     /** Starts to relay. The path to the guest is set up at once, so that the first connection does not wait for it. */

@@ -9,13 +9,13 @@ import dev.stardust.ops.cli.docker.state.Scope;
 import dev.stardust.ops.resource.Vms;
 import dev.stardust.ops.tools.ssh.PortForwarder;
 import java.io.IOException;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -31,6 +31,9 @@ final class Spares {
     /** The copy that a test has just started gets the CPUs first. */
     private static final long DELAY_MS = 1_000;
 
+    /** For this long after a removal, the capacity is left to the starts that the cluster has refused. */
+    private static final long YIELD_NS = TimeUnit.SECONDS.toNanos(5);
+
     /** A running VM, and the path to its ports. */
     record Spare(String vm, PortForwarder forwarder) {}
 
@@ -41,46 +44,48 @@ final class Spares {
     /** Completes with empty if the VM did not start. Guarded by this. */
     private final Map<String, CompletableFuture<Optional<Spare>>> spares = new HashMap<>();
 
+    /** Held while spares are removed, so that a refused start can wait for their capacity. */
+    private final Object removals = new Object();
+
+    private volatile long yieldsUntilNs = lane.nowNs();
+
     Spares(Scope scope, Machines machines) {
         this.scope = scope;
         this.machines = machines;
     }
 
-    /** Has a spare started with this request, unless there is one for the key already. */
+    /** Starts a spare after a delay, unless the key has one. */
     void replenish(String key, ObjectNode request) {
         lane.after(DELAY_MS, () -> {
             CompletableFuture<Optional<Spare>> slot = new CompletableFuture<>();
             if (reserve(key, slot)) {
                 Optional<Spare> spare = start(request);
                 slot.complete(spare);
-                lane.after(spare.isPresent() ? IDLE_MS : 0, () -> {
-                    if (release(key, slot)) {
-                        spare.ifPresent(this::remove);
-                    }
-                });
+                lane.after(spare.isPresent() ? IDLE_MS : 0, () -> remove(slot::equals));
             }
         });
     }
 
     private synchronized boolean reserve(String key, CompletableFuture<Optional<Spare>> slot) {
-        return !lane.isShutdown() && spares.size() < MAX_SPARES && spares.putIfAbsent(key, slot) == null;
+        return !lane.isShutdown() && !yields() && spares.size() < MAX_SPARES && spares.putIfAbsent(key, slot) == null;
     }
 
-    private synchronized boolean release(String key, CompletableFuture<Optional<Spare>> slot) {
-        return spares.remove(key, slot);
+    private boolean yields() {
+        return lane.nowNs() - yieldsUntilNs < 0;
     }
 
     private Optional<Spare> start(ObjectNode request) {
         String vm = scope.name("", Scope.newId().substring(0, Container.SHORT_ID));
         PortForwarder forwarder = null;
         try {
-            machines.runIfItFits(request.put("name", vm));
+            request.put("name", vm).putObject("labels").put("docker", "spare");
+            machines.runIfItFits(request);
             forwarder = PortRelay.connect(scope.client(), vm);
             scope.client().ask(Vms.PAUSE, null, vm);
             return Optional.of(new Spare(vm, forwarder));
         } catch (IOException | RuntimeException e) {
             LOG.info("cannot start the spare VM {}: {}", vm, Causes.text(e));
-            remove(new Spare(vm, forwarder));
+            discard(new Spare(vm, forwarder));
             return Optional.empty();
         }
     }
@@ -100,23 +105,34 @@ final class Spares {
             return true;
         } catch (CliException e) {
             LOG.info("cannot use the spare VM {}: {}", spare.vm(), e.getMessage());
-            remove(spare);
+            discard(spare);
             return false;
         }
     }
 
-    /** Frees the capacity of all spares, and returns whether there were any. */
+    /** Removes all spares, and returns whether this or another recent removal has freed capacity. */
     boolean removeAll() {
-        List<CompletableFuture<Optional<Spare>>> slots;
-        synchronized (this) {
-            slots = new ArrayList<>(spares.values());
-            spares.clear();
-        }
-        slots.forEach(slot -> slot.join().ifPresent(this::remove));
-        return !slots.isEmpty();
+        remove(slot -> true);
+        return yields();
     }
 
-    private void remove(Spare spare) {
+    private void remove(Predicate<CompletableFuture<Optional<Spare>>> selected) {
+        synchronized (removals) {
+            List<CompletableFuture<Optional<Spare>>> slots;
+            synchronized (this) {
+                slots = spares.values().stream().filter(selected).toList();
+                spares.values().removeIf(selected);
+            }
+            for (CompletableFuture<Optional<Spare>> slot : slots) {
+                slot.join().ifPresent(spare -> {
+                    discard(spare);
+                    yieldsUntilNs = lane.nowNs() + YIELD_NS;
+                });
+            }
+        }
+    }
+
+    private void discard(Spare spare) {
         PortForwarder forwarder = spare.forwarder();
         try (forwarder) {
             machines.remove(spare.vm());
@@ -127,6 +143,6 @@ final class Spares {
 
     void close() {
         lane.shutdown();
-        var unused = removeAll();
+        remove(slot -> true);
     }
 }

@@ -162,7 +162,7 @@ final class WarmStarts {
         } else {
             machines.run(vm);
             // The replayed log lets a client connect at once, and its timeouts must not include the guest's recovery.
-            relay.adopt(PortRelay.connect(client, container.vm));
+            relay.awaitPath();
         }
         if (WarmRules.takesSpare(container)) {
             spares.replenish(spareKey, ofAnyCopy);
