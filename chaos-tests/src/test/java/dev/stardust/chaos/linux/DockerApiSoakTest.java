@@ -224,7 +224,7 @@ class DockerApiSoakTest {
                 "7\n7\n7",
                 out(
                         shell,
-                        "$it events --since 0 --until $(($(date +%s) + 1)) --filter event=die --format {{.Actor.Attributes.exitCode}}"));
+                        "$it events --since 0 --until $(($(date +%s) + 1)) --filter container=job --filter event=die --format {{.Actor.Attributes.exitCode}}"));
     }
 
     @Test

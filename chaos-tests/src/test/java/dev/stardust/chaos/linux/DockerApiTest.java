@@ -84,6 +84,12 @@ class DockerApiTest {
         assertEquals("0," + spare + ",", client.step("exec", second, "busybox hostname"));
         client.step("stop", second);
         assertFalse(user.out("ps -a -q").contains(spare));
+
+        eventually("the next spare is paused", () -> pausedVms(user).size() == 1);
+        String touched = pausedVms(user).get(0);
+        user.out("unpause " + touched);
+        user.shell(touched, "echo used >/www/index.html");
+        assertEquals("copied", client.step("get", client.step("web", "copied")));
     }
 
     static List<String> pausedVms(Operator user) {

@@ -80,11 +80,12 @@ final class Machines {
         try {
             boot(container, requests.of(container, hosts, asContainer));
         } catch (CliException e) {
-            // Containers refuse some images and volumes that VMs accept.
+            // Containers refuse some images and volumes that VMs accept, and need more of their host.
             if (!asContainer
                     || defaults.runtime() != GuestDefaults.Isolation.auto
                     || e.isConnectionFailure()
-                    || (e.exitCode() != CliException.REFUSED && e.exitCode() != CliException.USAGE)) {
+                    || !Set.of(CliException.REFUSED, CliException.USAGE, CliException.INTERNAL)
+                            .contains(e.exitCode())) {
                 throw e;
             }
             LOG.info("{} starts as a VM, because it cannot run as a container: {}", container.name, e.getMessage());

@@ -75,7 +75,7 @@ final class Spares {
     }
 
     private Optional<Spare> start(ObjectNode request) {
-        String vm = scope.name("", Scope.newId().substring(0, Container.SHORT_ID));
+        String vm = scope.name("copy-", Scope.newId().substring(0, 8));
         PortForwarder forwarder = null;
         try {
             request.put("name", vm).putObject("labels").put("docker", "spare");
@@ -101,6 +101,10 @@ final class Spares {
 
     private boolean unpause(Spare spare) {
         try {
+            String state = scope.client().ask(Vms.GET, null, spare.vm()).vm().state();
+            if (!state.equals("paused")) { // Someone may have changed its data.
+                throw new CliException(CliException.CONFLICT, "it is " + state + " instead of paused");
+            }
             scope.client().ask(Vms.UNPAUSE, null, spare.vm());
             return true;
         } catch (CliException e) {
