@@ -41,7 +41,8 @@ public final class Events {
         Filters filters = exchange.filters("type", "event", "label", "container", "image", "network", "volume");
         Optional<Instant> since = exchange.time("since");
         Instant until = exchange.time("until").orElse(Instant.MAX);
-        long seen = since.isPresent() || until.isBefore(Instant.now()) ? 0 : count();
+        // As in Docker, any limit replays the kept events, also "--since 0".
+        long seen = (exchange.query("since") + exchange.query("until")).isEmpty() ? count() : 0;
         OutputStream out = exchange.stream("application/json");
         for (boolean last = false; !last; ) {
             last = Instant.now().isAfter(until) || exchange.isAbandoned();
