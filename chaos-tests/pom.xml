@@ -4,7 +4,7 @@
   <parent>
     <groupId>dev.stardust</groupId>
     <artifactId>stardust</artifactId>
-    <version>0.4.0</version>
+    <version>0.5.0</version>
   </parent>
   <artifactId>chaos-tests</artifactId>
 

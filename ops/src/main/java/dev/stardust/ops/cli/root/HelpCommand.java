@@ -7,6 +7,7 @@ import java.util.concurrent.Callable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 
@@ -20,8 +21,11 @@ final class HelpCommand implements Callable<Integer> {
     @Parameters(
             paramLabel = "COMMAND",
             arity = "0..*",
-            description = "Command to describe, such as 'volume create' (default: list all commands).")
+            description = "Command to describe, such as 'volume create' (default: list the everyday commands).")
     private List<String> names = List.of();
+
+    @Option(names = "--all", description = "List all commands.")
+    private boolean all;
 
     @Spec
     private CommandSpec spec;
@@ -29,6 +33,17 @@ final class HelpCommand implements Callable<Integer> {
     @Override
     public Integer call() {
         CommandLine command = spec.parent().commandLine();
+        if (all) {
+            if (!names.isEmpty()) {
+                throw new CliException(
+                        CliException.USAGE,
+                        "--all lists all commands, so it takes no name: run 'stardust help " + String.join(" ", names)
+                                + "'");
+            }
+            spec.commandLine().getOut().print(HelpLayout.allCommands(command));
+            spec.commandLine().getOut().flush();
+            return 0;
+        }
         for (String name : ShortForms.spelledOut(names.toArray(String[]::new))) {
             CommandLine subcommand = command.getSubcommands().get(name);
             if (subcommand == null) {

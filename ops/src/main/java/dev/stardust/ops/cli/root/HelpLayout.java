@@ -8,6 +8,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import picocli.CommandLine;
 import picocli.CommandLine.Help;
 import picocli.CommandLine.IHelpSectionRenderer;
@@ -25,7 +26,11 @@ final class HelpLayout {
     private static final int DESCRIPTION_COLUMN = 30;
 
     /** A heading with the names of the commands or options below it, separated by spaces. */
-    private record Group(String heading, String names) {}
+    private record Group(String heading, String names) {
+        Stream<String> members() {
+            return Arrays.stream(names.split(" "));
+        }
+    }
 
     private static final List<Group> COMMAND_GROUPS = List.of(
             new Group("Get started", "up down ui docker-api doctor demo help generate-completion"),
@@ -39,6 +44,14 @@ final class HelpLayout {
                     "Deploy and operate a cluster",
                     "node cluster network ingress deploy plan validate convert deployment secret migrate drain rebalance"),
             new Group("Share a cluster", "token login context whoami audit"));
+
+    /** The commands that the overview describes. It only names the others. */
+    private static final List<Group> EVERYDAY_GROUPS = List.of(
+            new Group("Get started", "up down ui doctor"),
+            new Group("Run VMs", "run ps logs exec cp inspect stop start rm snapshot clone"),
+            new Group("Run applications and tests", "deploy deployment ingress secret docker-api"),
+            new Group("Manage data", "image volume df"),
+            new Group("Operate a cluster", "node cluster migrate drain events login"));
 
     /** These groups affect only the help. Picocli's argument groups would also change the parsing. */
     private static final List<Group> RUN_OPTION_GROUPS = List.of(
@@ -102,9 +115,8 @@ final class HelpLayout {
         List<OptionSpec> rest = new ArrayList<>(command.options());
         if (command.userObject() instanceof RunCommand) {
             for (Group group : RUN_OPTION_GROUPS) {
-                List<OptionSpec> options = Arrays.stream(group.names().split(" "))
-                        .map(command::findOption)
-                        .toList();
+                List<OptionSpec> options =
+                        group.members().map(command::findOption).toList();
                 groups.put(group.heading(), options);
                 rest.removeAll(options);
             }
@@ -187,10 +199,26 @@ final class HelpLayout {
             return section(
                     "Commands", summaries(all.values().stream().distinct().toList()));
         }
-        return COMMAND_GROUPS.stream()
+        List<String> everyday = EVERYDAY_GROUPS.stream().flatMap(Group::members).toList();
+        String others = COMMAND_GROUPS.stream()
+                .flatMap(Group::members)
+                .filter(name -> !everyday.contains(name))
+                .sorted()
+                .collect(Collectors.joining(", "));
+        return sections(EVERYDAY_GROUPS, all) + section("Other commands", wrap("  ", others, 2, WIDTH));
+    }
+
+    /** Returns the page of {@code help --all}. */
+    static String allCommands(CommandLine root) {
+        return "Usage: " + synopsis(root.getCommandSpec()) + "\n" + sections(COMMAND_GROUPS, root.getSubcommands())
+                + String.format("%nShort forms of image commands: %s.%n", String.join(", ", ShortForms.names()));
+    }
+
+    private static String sections(List<Group> groups, Map<String, CommandLine> all) {
+        return groups.stream()
                 .map(group -> section(
                         group.heading(),
-                        summaries(Arrays.stream(group.names().split(" "))
+                        summaries(group.members()
                                 .filter(all::containsKey)
                                 .map(all::get)
                                 .toList())))
@@ -210,8 +238,8 @@ final class HelpLayout {
         String[] examples = help.commandSpec().usageMessage().footer();
         if (isRoot(help)) {
             return String.format(
-                    "%nShort forms of image commands: %s.%nFor the options of a command, run for example '%s'. --version prints the version.%n",
-                    String.join(", ", ShortForms.names()), examples[0]);
+                    "%n'stardust help --all' describes all commands, and '%s' the options of one.%n--version prints the version.%n",
+                    examples[0]);
         }
         return section(
                 "Examples",

@@ -22,8 +22,8 @@ import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.CommandSpec;
 
 class CliHelpTest {
-    /** One line per command, plus headings. In a checkout, the launcher script appends the development commands. */
-    private static final int MAX_OVERVIEW_LINES = 92;
+    /** About two screens. In a checkout, the launcher script adds one line. */
+    private static final int MAX_OVERVIEW_LINES = 54;
 
     @Test
     void referencePageIsUpToDate() throws IOException {
@@ -95,9 +95,20 @@ class CliHelpTest {
     }
 
     @Test
-    void overviewListsEveryCommandOnOneShortLine() {
-        List<String> lines = CliRun.good("--help").lines().toList();
-        assertTrue(lines.size() <= MAX_OVERVIEW_LINES, lines.size() + " lines");
+    void overviewFitsOnTwoScreensAndNamesEveryCommand() {
+        String overview = CliRun.good("--help");
+        assertTrue(overview.lines().count() <= MAX_OVERVIEW_LINES, overview);
+        assertEquals(
+                List.of(), overview.lines().filter(line -> line.length() > 100).toList());
+        assertTrue(overview.contains("'stardust help --all'"), overview);
+        for (String name : RootCommand.commandLine().getSubcommands().keySet()) {
+            assertTrue(overview.matches("(?s).*(\n  |, )" + name + "(  |,|\n).*"), name);
+        }
+    }
+
+    @Test
+    void helpAllListsEveryCommandOnOneShortLine() {
+        List<String> lines = CliRun.good("help", "--all").lines().toList();
         assertEquals(
                 List.of(), lines.stream().filter(line -> line.length() > 100).toList());
         for (String name : RootCommand.commandLine().getSubcommands().keySet()) {

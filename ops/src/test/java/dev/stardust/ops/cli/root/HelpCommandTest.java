@@ -15,6 +15,13 @@ class HelpCommandTest {
     }
 
     @Test
+    void allTakesNoCommand() {
+        CliRun run = CliRun.of("help", "--all", "run");
+        assertEquals(CliException.USAGE, run.code());
+        assertTrue(run.err().contains("run 'stardust help run'"), run.err());
+    }
+
+    @Test
     void anUnknownCommandIsAUsageErrorAndRunsNothing() {
         CliRun run = CliRun.of("help", "exec", "web", "reboot");
         assertEquals(CliException.USAGE, run.code());
