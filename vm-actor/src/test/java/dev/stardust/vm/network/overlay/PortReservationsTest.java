@@ -24,7 +24,8 @@ class PortReservationsTest {
             client.setSoTimeout(100);
             eventually(() -> {
                 reservations.resetStrayConnections();
-                assertThrows(SocketException.class, () -> client.getInputStream().read());
+                assertThrows(
+                        SocketException.class, () -> client.getInputStream().read());
             });
             assertTrue(BusyPorts.isInUse(number, false), "the port stays reserved");
         } finally {
