@@ -8,6 +8,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 import dev.stardust.vm.network.BusyPorts;
 import dev.stardust.vm.spec.network.PortForward;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.Socket;
 import java.net.SocketException;
 import java.util.List;
@@ -20,7 +21,7 @@ class PortReservationsTest {
         int number = BusyPorts.bindOnce(false, PortForward.LOOPBACK, 0);
         PortReservations reservations = new PortReservations();
         assertEquals(Map.of(), reservations.hold(List.of(new PortForward(number, number, PortForward.LOOPBACK, null))));
-        try (Socket client = new Socket(PortForward.LOOPBACK, number)) {
+        try (Socket client = new Socket(InetAddress.getLoopbackAddress(), number)) {
             client.setSoTimeout(100);
             eventually(() -> {
                 reservations.resetStrayConnections();
