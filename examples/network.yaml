@@ -9,4 +9,4 @@ vms:
     image: busybox
     command: [sh, -c, "hostname > /var/www/index.html; exec httpd -f -h /var/www"]
     ports: ["8080:80"]  # answers on every machine, and reaches the healthy replicas
-    health: {port: 80, intervalS: 2}
+    health: {port: 80, intervalS: 2, timeoutS: 20}

@@ -9,7 +9,7 @@ vms:
     image: busybox
     restart: always                   # also on another host, if its own dies
     ports: ["8080:80"]                # answers on every host
-    health: {port: 80, intervalS: 2}
+    health: {port: 80, intervalS: 2, timeoutS: 20}
     # Passes the body of each request to db, and returns db's response.
     command:
       - sh
@@ -32,7 +32,7 @@ vms:
     placement: {prefer: {role: data}} # a host with this label, if one is alive
     volumes:
       - {name: notes, path: /data, durability: replicated}
-    health: {port: 80, intervalS: 2}
+    health: {port: 80, intervalS: 2, timeoutS: 20}
     # Appends the body of a request to a file, and returns the file. Only flushed writes survive a power cut.
     command:
       - sh

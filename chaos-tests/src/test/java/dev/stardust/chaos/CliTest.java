@@ -91,13 +91,12 @@ class CliTest {
         assertTrue(table[0].startsWith("NAME"), table[0]);
         assertTrue(table[1].startsWith("node-1   alive"), table[1]);
         assertEquals("node-1\n", cli.run("node", "ls", "-q").ok().out());
+        JsonNode host = cli.run("node", "ls", "-o", "json").json().path(0);
+        assertEquals(1024, host.path("memoryMib").asInt());
         assertEquals(
-                1024,
-                cli.run("node", "ls", "-o", "json")
-                        .json()
-                        .path(0)
-                        .path("memoryMib")
-                        .asInt());
+                !host.path("accelerated").asBoolean() && table[1].contains("qemu"),
+                table[1].contains("(Linux is emulated)"),
+                table[1]);
     }
 
     @Test

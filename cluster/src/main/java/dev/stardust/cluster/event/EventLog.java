@@ -14,6 +14,7 @@ import java.util.Deque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.LongSupplier;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -104,7 +105,7 @@ public final class EventLog implements AutoCloseable {
                 clockMs.getAsLong(),
                 kind,
                 cut(name, LONGEST_NAME),
-                cut(text, LONGEST_TEXT),
+                cut(inOneLine(text), LONGEST_TEXT),
                 cut(by, LONGEST_NAME),
                 vmId,
                 aboutVm);
@@ -113,6 +114,14 @@ public final class EventLog implements AutoCloseable {
         CompletableFuture<Void> awaited = next;
         next = new CompletableFuture<>();
         awaited.complete(null);
+    }
+
+    private static String inOneLine(String text) {
+        return text.lines()
+                .map(String::strip)
+                .filter(line -> !line.isEmpty())
+                .collect(Collectors.joining("; "))
+                .replace(":; ", ": ");
     }
 
     private static String cut(String text, int longest) {

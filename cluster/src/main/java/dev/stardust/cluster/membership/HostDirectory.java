@@ -60,7 +60,7 @@ public final class HostDirectory implements HostVerdicts {
     }
 
     /** Returns a host's name for messages, or its id if the host is unknown. */
-    String name(String hostId) {
+    public String name(String hostId) {
         return kvStore.now()
                 .get(HOSTS + hostId)
                 .map(host -> read(host).path("name").asText(hostId))

@@ -22,7 +22,7 @@ class EventLogTest {
     @Test
     void eventsSurviveRestartAndIncompleteLine() throws IOException {
         try (EventLog log = open()) {
-            log.add("vm", "a", "one\n\033[2J", "ann");
+            log.add("vm", "a", "one:\n\033[2J\n\n  next\n", "ann");
         }
         Files.writeString(directory.resolve("events.log"), "{\"number\":2,\"at", StandardOpenOption.APPEND);
         try (EventLog log = open()) {
@@ -31,7 +31,7 @@ class EventLogTest {
         try (EventLog log = open()) {
             assertEquals(
                     List.of(
-                            new ClusterEvent(1, 7, "vm", "a", "one  [2J", "ann", null, null),
+                            new ClusterEvent(1, 7, "vm", "a", "one:  [2J; next", "ann", null, null),
                             new ClusterEvent(2, 7, "vm", "a", "two", "", null, null)),
                     log.after(0));
         }

@@ -58,7 +58,7 @@ public final class HealthGate {
         if (view != null
                 && (view.restarts() > earlierRestarts
                         || view.in(VmState.STOPPING, VmState.STOPPED, VmState.ENDED, VmState.FAILED))) {
-            return failed("it exited" + (view.reason().isEmpty() ? "" : ": " + view.reason()));
+            return failed("it exited" + (view.cause().isEmpty() ? "" : ": " + view.cause()));
         }
 
         healthySinceMs = view != null && isHealthy(view) ? Math.min(healthySinceMs, nowMs) : NOT_YET;

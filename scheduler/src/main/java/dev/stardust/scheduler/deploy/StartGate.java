@@ -106,7 +106,7 @@ public final class StartGate {
             return Optional.of(VmReply.failed(
                     vm.name(),
                     ErrorCode.REFUSED,
-                    down ? "it did not start: " + view.reason() : "it did not start within " + bootS + " s"));
+                    down ? "it did not start: " + view.cause() : "it did not start within " + bootS + " s"));
         }
         return Optional.empty();
     }

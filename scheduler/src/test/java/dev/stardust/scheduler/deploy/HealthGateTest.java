@@ -3,6 +3,7 @@ package dev.stardust.scheduler.deploy;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import dev.stardust.vm.host.GuestView;
+import dev.stardust.vm.host.ReasonCode;
 import dev.stardust.vm.host.VmReply;
 import dev.stardust.vm.host.VmState;
 import dev.stardust.vm.host.VmView;
@@ -58,6 +59,29 @@ final class HealthGateTest {
         assertEquals(Optional.empty(), verdict(VmState.RUNNING, "", 0, 18));
         assertEquals(Optional.empty(), verdict(VmState.RUNNING, "", 0, 22));
         assertEquals(Optional.of(true), verdict(VmState.RUNNING, "", 0, 23));
+    }
+
+    @Test
+    void failureDoesNotPromiseARestart() {
+        VmView down = new VmView(
+                "vm",
+                VmState.ENDED.label(),
+                "exit code 3; restart 1 follows after 1 s",
+                1,
+                0,
+                "",
+                0,
+                "",
+                null,
+                3,
+                true,
+                0,
+                null,
+                ReasonCode.RESTART_PENDING,
+                null);
+
+        assertEquals(
+                "it exited: exit code 3", gate.observe(down, 0).orElseThrow().message());
     }
 
     @Test

@@ -212,9 +212,10 @@ public final class GuestAgents {
             }
             later(limitMs, () -> {
                 waiters.remove(vm, agent);
-                agent.completeExceptionally(new IOException(
-                        "the guest agent of VM " + vm + " does not respond. Run 'stardust logs --console " + vm
-                                + "' to see how far the guest has booted"));
+                agent.completeExceptionally(new IOException("the guest agent of VM " + vm
+                        + " does not respond: the guest is still booting, hangs or has no agent."
+                        + " If the VM still exists, run 'stardust logs --console " + vm
+                        + "' to see how far it has booted"));
             });
         });
         return agent;

@@ -148,6 +148,12 @@ public record VmView(
         return Stream.of(VmState.values()).filter(VmState::rests).anyMatch(this::in);
     }
 
+    /** Returns {@link #reason} without the time of an automatic restart, because a rollback cancels that restart. */
+    public String cause() {
+        int note = reasonCode == ReasonCode.RESTART_PENDING ? reason.lastIndexOf("; restart ") : -1;
+        return note < 0 ? reason : reason.substring(0, note);
+    }
+
     /** Returns whether the VM stays paused until a user resumes it. */
     public boolean pausedByUser() {
         return in(VmState.PAUSED) && reasonCode != ReasonCode.WAITING_FOR_MEMORY;

@@ -19,6 +19,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 
 /**
  * One host's access to the cluster key. The first {@link #wrap} in a cluster creates the key. The cluster state records
@@ -146,8 +147,11 @@ public final class ClusterKeyStore implements KeyWrapper, AutoCloseable {
         Set<String> lacking = others(false);
         if (!lacking.isEmpty() && others(true).isEmpty()) {
             throw new UnavailableException(
-                    "no other host has stored the cluster key yet. If this lasts, check the logs and the free disk space of "
-                            + String.join(", ", lacking));
+                    "no other host has stored the cluster key yet. Try again, and if it still fails, check the logs"
+                            + " and the free disk space of "
+                            + lacking.stream()
+                                    .map(new HostDirectory(kvStore)::name)
+                                    .collect(Collectors.joining(", ")));
         }
     }
 

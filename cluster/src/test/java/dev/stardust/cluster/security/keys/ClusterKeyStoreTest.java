@@ -13,6 +13,7 @@ import dev.stardust.cluster.kv.FakeKvStore;
 import dev.stardust.cluster.kv.KvException;
 import dev.stardust.cluster.kv.Op;
 import dev.stardust.cluster.kv.Txn;
+import dev.stardust.cluster.membership.HostDirectory;
 import dev.stardust.cluster.protocol.ClusterException;
 import dev.stardust.cluster.security.KeyEnvelope;
 import dev.stardust.cluster.security.KeyWrapper.UnavailableException;
@@ -250,7 +251,11 @@ class ClusterKeyStoreTest {
     @Test
     void theKeyIsNotUsedUntilASecondLiveHostHasIt() throws IOException {
         alive.add("b");
-        assertThrows(UnavailableException.class, () -> start("a").wrap(KEY, "vm-1"));
+        commit(KeyEntries.put(HostDirectory.HOSTS + "b", "{\"name\": \"node-2\"}"));
+        String message = assertThrows(
+                        UnavailableException.class, () -> start("a").wrap(KEY, "vm-1"))
+                .getMessage();
+        assertTrue(message.contains("Try again") && message.endsWith(" node-2"), message);
         assertArrayEquals(KEY, start("b").unwrap(start("a").wrap(KEY, "vm-1"), "vm-1"));
     }
 

@@ -85,10 +85,15 @@ public final class NodeCommand {
                         h.vms(),
                         h.memoryMib() + " MiB",
                         h.freeMib() + " MiB",
-                        h.hypervisors(),
+                        h.hypervisors() + (emulatesLinux(h) ? " (Linux is emulated)" : ""),
                         h.reason());
             }
             table.print(out);
+        }
+
+        private static boolean emulatesLinux(Host host) {
+            return Boolean.FALSE.equals(host.accelerated())
+                    && host.hypervisors().contains("qemu");
         }
     }
 

@@ -24,8 +24,11 @@ final class PathProbe {
     private static final int SMALL_BYTES = 100;
     private static final int ROUND_MS = 400;
 
-    /** The first rounds repeat the full size, because WireGuard may need a handshake and a busy host may be slow. */
-    private static final int FULL_SIZE_ROUNDS = 5;
+    /**
+     * The first rounds repeat the full size. A busy host may be slow, and WireGuard repeats a handshake only after 5 s.
+     * Together with the bisection, they must fit into the 15 s that the caller waits.
+     */
+    private static final int FULL_SIZE_ROUNDS = 16;
 
     /** The largest size that arrived, and the smallest that did not. */
     private static final class Search {
