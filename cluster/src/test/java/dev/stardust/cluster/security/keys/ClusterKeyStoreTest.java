@@ -251,7 +251,7 @@ class ClusterKeyStoreTest {
     @Test
     void theKeyIsNotUsedUntilASecondLiveHostHasIt() throws IOException {
         alive.add("b");
-        commit(KeyEntries.put(HostDirectory.HOSTS + "b", "{\"name\": \"node-2\"}"));
+        commit(new Op.Put(HostDirectory.HOSTS + "b", "{\"name\": \"node-2\"}"));
         String message = assertThrows(
                         UnavailableException.class, () -> start("a").wrap(KEY, "vm-1"))
                 .getMessage();
