@@ -58,6 +58,7 @@ class LauncherTest {
                 """
                 #!/bin/sh
                 touch '%s/plain'
+                unset STARDUST_CALLER_LC_ALL # Inherited from 'stardust test'. The real script overwrites it.
                 exec '%s/bin/java' -XX:TieredStopAtLevel=1 %s -cp '%s:%s' dev.stardust.ops.cli.Main "$@"
                 """
                         .formatted(
@@ -118,7 +119,7 @@ class LauncherTest {
                                 "$it exec launched sh -c 'trap \"exit 9\" TERM; echo up; while sleep .1; do :; done'",
                                 "kill $!"),
                         "9"),
-                Arguments.of(signalled("$it events -f", "kill -HUP $!"), "129"),
+                Arguments.of(signalled("env --default-signal=HUP $it events -f", "kill -HUP $!"), "129"),
                 Arguments.of(signalled("nohup $it events -f", "kill -HUP $!; kill $!"), "143"));
     }
 
